@@ -127,6 +127,7 @@ describe('the architecture check, given a line that breaks a rule,', () => {
     ],
     ['tls', 'src/api/a.ts', "import * as tls from 'node:tls';", 'transport/ only'],
     ['Node.js in the client', 'src/client/a.ts', "import 'node:util';", 'runs in browsers'],
+    ['Node.js in a general helper', 'src/support/a.ts', "import 'node:util';", 'runs in browsers'],
     ['xstate in the client', 'src/client/a.ts', "import { x } from 'xstate';", 'runs in browsers'],
     ['the date in the client', 'src/client/a.ts', 'const at = Date.now();', 'Clock'],
     ['a file read', 'src/wire/a.ts', "import { readFileSync } from 'node:fs';", 'no I/O'],
@@ -272,6 +273,6 @@ describe('the architecture check, given a line that the rules allow,', () => {
 
 test('a violation names its file, its line and the remedy', () => {
   expect(violationsOf('src/wire/codec.ts', '// a comment', '', "import '../api/x.ts';")).toEqual([
-    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine, entries} -> console -> {web, operations} -> {api, durable, rooms} -> {services, sharding} -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client, redaction} -> codec -> {ports, limits, errors, fields}: move the shared value down, or pass it in from above',
+    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine, entries} -> console -> {web, operations} -> {api, durable, rooms} -> {services, sharding} -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client, redaction} -> codec -> {ports, limits, errors, fields, support}: move the shared value down, or pass it in from above',
   ]);
 });

@@ -1,4 +1,5 @@
 import { ClusterError } from '../errors.ts';
+import { counted } from '../support/plurals.ts';
 
 /**
  * An operator has resumed a halted entity. Calls of `create` with the same key and input were
@@ -12,7 +13,7 @@ export class CreationsDroppedError extends ClusterError {
   readonly count: number;
 
   constructor(key: string, count: number) {
-    const what = count === 1 ? '1 waiting creation was' : `${count} waiting creations were`;
+    const what = counted(count, 'waiting creation was', 'waiting creations were');
     super(`${what} dropped, because the run that an operator is resuming has the same input`);
     this.key = key;
     this.count = count;

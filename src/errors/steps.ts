@@ -1,5 +1,6 @@
 /** Errors about the attempts of a step. Browsers also load this file. */
 import { preview, ReasonError } from '../errors.ts';
+import { plural } from '../support/plurals.ts';
 
 export const UNSETTLED_ADVICE =
   'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends. ' +
@@ -81,7 +82,7 @@ const MAX_LISTED = 10;
 export function namedSteps(paths: readonly string[]): string {
   const listed = paths.slice(0, MAX_LISTED).map((path) => preview(path));
   const more = paths.length > MAX_LISTED ? ` and ${paths.length - MAX_LISTED} more` : '';
-  return `the ${paths.length === 1 ? 'step' : 'steps'} ${listed.join(', ')}${more}`;
+  return `the ${plural(paths.length, 'step')} ${listed.join(', ')}${more}`;
 }
 
 /** The remedy for a halt in which these `atMostOnce` steps have an unknown outcome. */

@@ -2,22 +2,16 @@
 
 import type { AnyStateNode } from 'xstate';
 import { fieldsOf } from '../fields.ts';
+import { durationText } from '../support/durations.ts';
 import { afterIn } from '../xstate/ids.ts';
 import { AFTER_PREFIX, guardsIn, INLINE_PREFIX } from '../xstate/logic.ts';
-
-const UNITS = [
-  [86_400_000, 'd'],
-  [3_600_000, 'h'],
-  [60_000, 'min'],
-  [1_000, 's'],
-] as const;
 
 export function eventLabel(node: AnyStateNode, type: string): string {
   if (type === '') return 'at once';
   if (type === '*') return 'any event';
   if (type.startsWith(AFTER_PREFIX)) {
     const delay = delayOf(node, type);
-    return `after ${typeof delay === 'number' ? spanText(delay) : delay}`;
+    return `after ${typeof delay === 'number' ? durationText(delay) : delay}`;
   }
   for (const { id, src } of node.invoke) {
     const name = logicName(src, id);
@@ -35,7 +29,7 @@ export function eventLabel(node: AnyStateNode, type: string): string {
 export function formerEventLabel(type: string): string {
   if (!type.startsWith(AFTER_PREFIX)) return type;
   const { delay } = afterIn(type, []);
-  return `after ${/^[\d.]+$/.test(delay) ? spanText(Number(delay)) : delay}`;
+  return `after ${/^[\d.]+$/.test(delay) ? durationText(Number(delay)) : delay}`;
 }
 
 /** The delay of an `after` event, in milliseconds or by name. Null for other events. */
@@ -71,9 +65,4 @@ export function guardText(guard: unknown): string {
   return (
     [type, name].filter((text) => typeof text === 'string').find((text) => text !== '') ?? 'guard'
   );
-}
-
-export function spanText(ms: number): string {
-  const [size, unit] = UNITS.find(([each]) => ms >= each) ?? [1, 'ms'];
-  return `${Math.round((ms / size) * 10) / 10} ${unit}`;
 }

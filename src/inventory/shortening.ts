@@ -3,6 +3,7 @@
  * and does not yet apply to all older data.
  */
 import { DURABLE } from '../limits/durable.ts';
+import { durationText, UNIT_MS } from '../support/durations.ts';
 
 export interface PendingShortening {
   readonly data: 'entities' | 'history';
@@ -15,27 +16,17 @@ export interface PendingShortening {
   readonly until: number;
 }
 
-const UNITS = [
-  ['day', 86_400_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
-  ['second', 1_000],
-] as const;
-
 /**
  * Formats a duration both in milliseconds, as in the user's code, and in a larger unit, which makes
  * a mistake obvious.
  */
-function durationText(ms: number): string {
-  const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? [];
-  if (!unit) return `${ms} ms`;
-  const count = Number((ms / unitMs).toFixed(1));
-  return `${ms} ms (${count} ${unit}${count === 1 ? '' : 's'})`;
+function bothUnits(ms: number): string {
+  return ms < UNIT_MS.s ? `${ms} ms` : `${ms} ms (${durationText(ms)})`;
 }
 
 function formerText(ms: number | null): string {
   if (ms === null) return 'no recorded limit';
-  return ms >= DURABLE.maxKeptMs ? 'Infinity' : durationText(ms);
+  return ms >= DURABLE.maxKeptMs ? 'Infinity' : bothUnits(ms);
 }
 
 export function describeShortening({ data, keepMs, formerMs, since, until }: PendingShortening) {
@@ -47,7 +38,7 @@ export function describeShortening({ data, keepMs, formerMs, since, until }: Pen
       : `From ${end} on, all history entries that are older than the new value are deleted.`;
   return {
     option,
-    problem: `${option} is shortened from ${formerText(formerMs)} to ${durationText(keepMs)}. ${effect}`,
+    problem: `${option} is shortened from ${formerText(formerMs)} to ${bothUnits(keepMs)}. ${effect}`,
     remedy:
       'If that is a mistake, roll back: starting a node with the longer value cancels the deletion.',
   };

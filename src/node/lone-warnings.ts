@@ -1,5 +1,6 @@
 /** The warnings of a node that waits for peers, or that has published without any. */
 import type { UnreachedSeed } from '../inspect/diagnosis.ts';
+import { counted, plural } from '../support/plurals.ts';
 import type { NodeConfig, Warning } from './charts/node-config.ts';
 
 /** `gathered` includes this node. */
@@ -9,7 +10,7 @@ export function waitingWarning(
   unreached: readonly UnreachedSeed[],
 ): Warning {
   const missing = waitForNodes - gathered;
-  const count = `${missing} more ${missing === 1 ? 'node' : 'nodes'}`;
+  const count = `${missing} more ${plural(missing, 'node')}`;
   const isPassive = seeds.length === 0 && store === null;
   const sentences = [
     `this node has not started, because it is waiting for ${count} (waitForNodes: ${waitForNodes})`,
@@ -21,7 +22,7 @@ export function waitingWarning(
 }
 
 export function unheardWarning(published: number, unreached: readonly UnreachedSeed[]): Warning {
-  const count = `${published} ${published === 1 ? 'message' : 'messages'}`;
+  const count = counted(published, 'message');
   const message =
     `this node has published ${count} and is stopping without having met another node, so ` +
     `subscribers on other nodes get neither a message nor a gap. It cannot reach these seeds: ` +

@@ -2,6 +2,7 @@
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FIXED } from '../limits.ts';
+import { counted } from '../support/plurals.ts';
 import { systemClock } from './clock.ts';
 import { HttpRequests } from './http/requests.ts';
 import { openPageStreams } from './page-streams.ts';
@@ -249,5 +250,5 @@ async function warnIfAlive(signal: Signal): Promise<void> {
 }
 
 function httpRequests(count: number): string {
-  return count === 1 ? '1 HTTP request' : `${count} HTTP requests`;
+  return counted(count, 'HTTP request');
 }

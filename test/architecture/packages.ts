@@ -9,8 +9,12 @@ const PURE = ['membership', 'wire', 'codec'];
 export function packageProblem(path: string, imported: Import): string | null {
   const specifier = imported.specifier ?? '';
   const part = partOf(path);
-  if (part === 'client' && !imported.typeOnly && !specifier.startsWith('.')) {
-    return `loads ${specifier} in client/, which runs in browsers and stays small: import types only`;
+  if (
+    (part === 'client' || part === 'support') &&
+    !imported.typeOnly &&
+    !specifier.startsWith('.')
+  ) {
+    return `loads ${specifier} in ${part}/, which runs in browsers and stays small: import types only`;
   }
   if (isOf(specifier, 'rxjs') && !imported.typeOnly && !mayUseRxjs(path)) {
     return 'loads rxjs, which belongs to api/, services/, inspect/ and the observe.ts of actors/, sharding/ and durable/: offer a callback here and make the stream there (`import type` is free)';

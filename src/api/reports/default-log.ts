@@ -10,6 +10,7 @@ import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
 import type { Clock, Timer } from '../../ports.ts';
 import type { IsSecret } from '../../redaction/redaction.ts';
+import { plural } from '../../support/plurals.ts';
 import { ErrorRedactor } from './error-redactor.ts';
 import { describe, singleLine, withLocation } from './log.ts';
 
@@ -103,7 +104,7 @@ export class DefaultLog {
   #printSuppressed(key: string, count: number): void {
     const end = key.indexOf(' ');
     const [code, scope] = [key.slice(0, end), singleLine(key.slice(end + 1))];
-    const reports = count === 1 ? 'report' : 'reports';
+    const reports = plural(count, 'report');
     this.#host.print(`chartmesh [${code}] ${scope}: ${count} more ${reports} suppressed`);
   }
 }

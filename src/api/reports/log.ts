@@ -14,6 +14,8 @@ import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
 import { withoutRequests } from '../../redaction/http-requests.ts';
 import { isSecretName } from '../../redaction/redaction.ts';
+import { counted, plural } from '../../support/plurals.ts';
+import { quoted } from '../../support/shell.ts';
 import { guarded } from './callbacks.ts';
 import { ErrorRedactor } from './error-redactor.ts';
 
@@ -185,18 +187,18 @@ function describeDialBack(failure: string): string {
 }
 
 function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'data.expired' }>) {
-  const counted = (one: string, many: string) =>
-    `${count} ${count === 1 ? one : many} of the kind ${kind}`;
+  const deleted = (one: string, several?: string) =>
+    `deleted ${counted(count, one, several)} of the kind ${kind}`;
   if (data === 'entities')
-    return `forgetAfterMs or forgetSoonerMs has deleted ${counted('finished entity', 'finished entities')}`;
-  if (data === 'history') return `history.keepMs has deleted ${counted('entry', 'entries')}`;
-  return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
+    return `forgetAfterMs or forgetSoonerMs has ${deleted('finished entity', 'finished entities')}`;
+  if (data === 'history') return `history.keepMs has ${deleted('entry', 'entries')}`;
+  return `${deleted('dead letter')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
 }
 
 function describePause({ limit, until, isLong }: Extract<ClusterEvent, { type: 'limit.paused' }>) {
   const text = `the limit ${limit} is paused until ${dateText(until)}, by an error's retryAfterMs`;
   if (!isLong) return text;
-  return `${text}. Check that the step passes a duration in milliseconds, and not a date. To end the pause, run \`chartmesh resume ${limit}\`.`;
+  return `${text}. Check that the step passes a duration in milliseconds, and not a date. To end the pause, run \`chartmesh resume ${quoted(limit)}\`.`;
 }
 
 type AttemptEvent = Extract<ClusterEvent, { type: 'step.failed' }>;
@@ -227,7 +229,7 @@ function dateText(at: number): string {
 function describeLetter(event: DeadLetterEvent, redact: Redact): string {
   const { target, from, reason, message, count, error } = event;
   if (message === null) {
-    return `${count} ${count === 1 ? 'message' : 'messages'} from ${from} to ${target} ${count === 1 ? 'was' : 'were'} lost, because a node or the link between the two went down before delivery`;
+    return `${counted(count, 'message')} from ${from} to ${target} ${plural(count, 'was', 'were')} lost, because a node or the link between the two went down before delivery`;
   }
   if (reason === 'entity') {
     const cause = explained(error, redact, hintOf(error) ?? 'Fix the cause, and send it again.');

@@ -6,9 +6,9 @@ import {
   traceOf,
 } from '../../inventory/job-trace.ts';
 import type { InstanceView } from '../../inventory/view.ts';
-import { durationText } from '../terminal/durations.ts';
-import { quoted } from '../terminal/failures.ts';
-import { counted } from '../terminal/progress.ts';
+import { elapsedText } from '../../support/durations.ts';
+import { counted } from '../../support/plurals.ts';
+import { quoted } from '../../support/shell.ts';
 
 /** The event that ends a job at once, as it is typed in a shell. */
 export const ABORT_EVENT = `'{"type":"cancel","abort":true}'`;
@@ -24,7 +24,7 @@ export function pendingCancelLines(id: string, view: InstanceView): readonly str
 export function traceLines(view: InstanceView, now: number): readonly string[] {
   const trace = traceOf(view);
   if (!trace) return [];
-  const ago = (at: number) => `${durationText(now - at)} ago`;
+  const ago = (at: number) => `${elapsedText(now - at)} ago`;
   const { createdAt, cancel, steps, earlier } = trace;
   const lines = [
     ...(earlier > 0

@@ -4,6 +4,8 @@ import type { EntityDeadLetter } from '../../durable/query/dead-letter-queries.t
 import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
+import { elapsedText } from '../../support/durations.ts';
+import { counted } from '../../support/plurals.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -11,10 +13,9 @@ import { hidingOf } from '../call/entity-secrets.ts';
 import { type Hide, hiding } from '../call/secrets.ts';
 import { entitiesOf, entityIn } from '../call/targets.ts';
 import { MAX_SELECTED, servedKinds } from '../selection/selection.ts';
-import { durationText } from '../terminal/durations.ts';
 import { NoEffectError, UsageError } from '../terminal/failures.ts';
 import { oneLine } from '../terminal/printer.ts';
-import { counted, ProgressLine } from '../terminal/progress.ts';
+import { ProgressLine } from '../terminal/progress.ts';
 
 /** Gives access to the dead letters of `text`, which names either a kind or one entity. */
 async function lettersOf({ guest, options }: Call, text: string) {
@@ -70,7 +71,7 @@ function print({ printer }: Call, kind: string, page: readonly EntityDeadLetter[
     {
       entity: ({ entity }) => entity,
       id: ({ id }) => id,
-      age: ({ at }) => durationText(now - at.getTime()),
+      age: ({ at }) => elapsedText(now - at.getTime()),
       reason: ({ reason }) => reason,
       event: ({ event }) => oneLine(event),
       error: ({ error }) => error,

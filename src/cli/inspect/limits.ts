@@ -7,12 +7,13 @@ import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
 import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
+import { durationText, elapsedText } from '../../support/durations.ts';
+import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { operatorOf } from '../call/targets.ts';
 import { changeInStore } from '../stores/stored-limits.ts';
-import { durationText, readDuration } from '../terminal/durations.ts';
-import { quoted } from '../terminal/failures.ts';
+import { readDuration } from '../terminal/durations.ts';
 
 class UnlistedLimitsError extends ClusterError {
   readonly code = 'UNLISTED_LIMITS';
@@ -54,7 +55,7 @@ function runningText({ running, concurrency, perNode }: LimitStatus): string | n
 
 function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {
   const end = until
-    ? `for ${durationText(until.getTime() - systemClock.wallNow())}`
+    ? `for ${elapsedText(until.getTime() - systemClock.wallNow())}`
     : 'until resumed';
   return by === null ? end : `${end}, by ${by}`;
 }

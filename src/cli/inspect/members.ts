@@ -4,9 +4,9 @@ import { metadataText } from '../../codec/metadata.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { NodeInfo } from '../../membership/node-info.ts';
 import { storeLinksIn, waitingIn } from '../../operations/inventory/examined.ts';
+import { elapsedText } from '../../support/durations.ts';
 import type { Command } from '../call/call.ts';
 import { askNode } from '../call/nodes.ts';
-import { durationText } from '../terminal/durations.ts';
 
 type Reported = Pick<Diagnosis, 'storeLinks' | 'waiting'>;
 
@@ -37,7 +37,7 @@ export const members: Command = {
         node: ({ id }) => id,
         status: ({ status }) => status,
         actors: ({ processCount, status }) => (status === 'connected' ? processCount : ''),
-        uptime: ({ uptimeMs, status }) => (status === 'connected' ? durationText(uptimeMs) : ''),
+        uptime: ({ uptimeMs, status }) => (status === 'connected' ? elapsedText(uptimeMs) : ''),
         ...(nodes.some(({ storeLinks }) => storeLinks) && {
           'store links': ({ storeLinks = [] }) => storeLinks.length,
         }),

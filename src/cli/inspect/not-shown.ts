@@ -7,9 +7,10 @@ import { readOf } from '../../durable/entity/kind/read-of.ts';
 import { isCreationBody } from '../../durable/record/message.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
+import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call } from '../call/call.ts';
-import { NotFoundError, quoted } from '../terminal/failures.ts';
+import { NotFoundError } from '../terminal/failures.ts';
 
 interface Wanted {
   readonly kind: string;

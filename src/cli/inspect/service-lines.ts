@@ -7,7 +7,7 @@ import {
   someNames,
 } from '../../operations/diagnosis/service-findings.ts';
 import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts';
-import { durationText } from '../terminal/durations.ts';
+import { elapsedText } from '../../support/durations.ts';
 
 export function serviceHeadline(found: ServiceFinding): string {
   if (found.trouble === 'empty_group') return `group ${found.group}: asks find no member`;
@@ -47,11 +47,11 @@ function evidenceOf(found: ServiceFinding): readonly string[] {
   if (found.trouble === 'overloaded_replica') {
     const { agoMs, waiting, recentRefusals, recentFailures } = found;
     const recent = `${recentRefusals} refused and ${recentFailures} failed in the last ${RECENT_MINUTES} min`;
-    return [`last seen ${durationText(agoMs)} ago; ${waiting} waiting, ${recent}`];
+    return [`last seen ${elapsedText(agoMs)} ago; ${waiting} waiting, ${recent}`];
   }
   if (found.trouble !== 'failing_replica') {
     const { count, agoMs, callers } = found;
-    return [`${count} failed, the last ${durationText(agoMs)} ago, from ${someNames(callers)}`];
+    return [`${count} failed, the last ${elapsedText(agoMs)} ago, from ${someNames(callers)}`];
   }
   const { recentFailures, lastBug, lastFailure } = found;
   return [
@@ -64,6 +64,6 @@ function evidenceOf(found: ServiceFinding): readonly string[] {
 function failureLines(label: string, failure: CallFailure | null): readonly string[] {
   if (!failure) return [];
   const { method, agoMs, error, location } = failure;
-  const line = `last ${label}, in ${method}, ${durationText(agoMs)} ago: ${error}`;
+  const line = `last ${label}, in ${method}, ${elapsedText(agoMs)} ago: ${error}`;
   return location === null ? [line] : [line, `  at ${location}`];
 }

@@ -17,14 +17,15 @@ import {
   type FoundView,
   InventoryReader,
 } from '../../operations/inventory/reader.ts';
+import { elapsedText } from '../../support/durations.ts';
+import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { isServed, kindOfMachine } from '../call/kind-names.ts';
 import { lookForNode } from '../call/nodes.ts';
 import type { Reader } from '../call/reader.ts';
 import { unservedErrors } from '../selection/selection.ts';
-import { durationText } from '../terminal/durations.ts';
-import { NotFoundError, quoted } from '../terminal/failures.ts';
+import { NotFoundError } from '../terminal/failures.ts';
 import { waitingError, waitingErrorOf } from './not-shown.ts';
 import { type Shown, viewLines } from './view-lines.ts';
 
@@ -200,7 +201,7 @@ async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<
   // The uptime and the actor count are known only for a connected node, which reports them itself.
   const { status = 'disconnected', uptimeMs = 0, processCount = 0 } = guest.getNode(id) ?? {};
   const { machines = null, problem } = nodes.find(({ node }) => node === id) ?? {};
-  const vitals = `  up for ${durationText(uptimeMs)}, ${processCount} actors`;
+  const vitals = `  up for ${elapsedText(uptimeMs)}, ${processCount} actors`;
   const lines = [`${id}  ${status}${status === 'connected' ? vitals : ''}`];
   if (problem !== undefined) lines.push(`no answer: ${problem}`);
   for (const { machine, running, states } of machines ?? []) {

@@ -1,10 +1,11 @@
 /** `backfill`: gives a feed one entry for each stored entity. */
 import { ClusterError, preview } from '../../errors.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { entitiesOf } from '../call/targets.ts';
 import { NoEffectError } from '../terminal/failures.ts';
-import { counted, ProgressLine } from '../terminal/progress.ts';
+import { ProgressLine } from '../terminal/progress.ts';
 
 class IncompleteBackfillError extends ClusterError {
   readonly code = 'BACKFILL_INCOMPLETE';

@@ -2,11 +2,11 @@
 
 import { preview } from '../../errors.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { entitiesOf } from '../call/targets.ts';
 import { NoEffectError } from '../terminal/failures.ts';
-import { counted } from '../terminal/progress.ts';
 
 export const dropFeed: Command = {
   takes: ['KIND', 'FEED'],

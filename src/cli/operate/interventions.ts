@@ -14,12 +14,13 @@ import {
   parallelStepLines,
 } from '../../operations/interventions.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
+import { counted } from '../../support/plurals.ts';
+import { quoted } from '../../support/shell.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hiding } from '../call/secrets.ts';
 import { entityIn } from '../call/targets.ts';
-import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
-import { counted } from '../terminal/progress.ts';
+import { NoEffectError, UsageError } from '../terminal/failures.ts';
 
 /** Undefined if the entity is missing or cannot be read now. The command reports that itself. */
 export function viewOf({ guest, target, options }: Call) {

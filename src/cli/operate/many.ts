@@ -8,6 +8,7 @@ import { Bulk } from '../../operations/bulk.ts';
 import type { FailureGroup } from '../../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hidingOfError } from '../call/entity-secrets.ts';
@@ -17,7 +18,7 @@ import { type Listing, MAX_SELECTED, type Page, pagesOf } from '../selection/sel
 import { TroubleError } from '../selection/troubles.ts';
 import { readerFor } from '../selection/where.ts';
 import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
-import { counted, ProgressLine } from '../terminal/progress.ts';
+import { ProgressLine } from '../terminal/progress.ts';
 
 const MAX_NAMED = 20;
 

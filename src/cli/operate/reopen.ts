@@ -11,15 +11,16 @@ import { idsByPath } from '../../inventory/state-values.ts';
 import { handleOf } from '../../operations/handles.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import { HIDDEN } from '../../redaction/redaction.ts';
+import { counted } from '../../support/plurals.ts';
+import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { entityIn, findEntity, operatorOf } from '../call/targets.ts';
 import { dueText } from '../terminal/durations.ts';
 import { jsonIn } from '../terminal/events.ts';
-import { NoEffectError, NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
+import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
-import { counted } from '../terminal/progress.ts';
 import { actOnMany, isMany, namingLines } from './many.ts';
 import { differenceLine } from './repair.ts';
 

@@ -6,6 +6,7 @@ import { ClusterError, preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import { handleOf, isDropped, wasTaken } from '../../operations/handles.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Call, Command } from '../call/call.ts';
 import { orRoom } from '../call/room-target.ts';
 import { checkEntity, findEntity, findTarget, operatorOf, type Target } from '../call/targets.ts';
@@ -19,7 +20,6 @@ import {
 } from '../inspect/no-effect.ts';
 import { entityEventIn } from '../terminal/events.ts';
 import { UsageError } from '../terminal/failures.ts';
-import { counted } from '../terminal/progress.ts';
 import { type Action, actOnMany, isMany, namingLines } from './many.ts';
 
 export const ask: Command = {

@@ -4,8 +4,8 @@
  */
 import { blockedKeys } from '../../durable/queue-reports.ts';
 import { ClusterError } from '../../errors.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Call } from '../call/call.ts';
-import { counted } from '../terminal/progress.ts';
 
 /**
  * The note for commands that may end the halted run. Whether a new run starts depends on

@@ -9,10 +9,11 @@ import {
 } from '../../operations/field-scan.ts';
 import type { Handle } from '../../operations/handles.ts';
 import { type IndexedPage, type IndexQuery, listScanned } from '../../operations/selection.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Call } from '../call/call.ts';
 import type { Hide } from '../call/secrets.ts';
 import { UsageError } from '../terminal/failures.ts';
-import { counted, ProgressLine } from '../terminal/progress.ts';
+import { ProgressLine } from '../terminal/progress.ts';
 
 /** The number of entities after which the progress is updated and the matches are printed. */
 const SCANNED_PER_PAGE = 1_000;

@@ -16,9 +16,11 @@ import { someNames } from '../../operations/diagnosis/service-findings.ts';
 import { outputChoiceLines } from '../../operations/interventions.ts';
 import { type MachineTotal, unservedOf } from '../../operations/inventory/totals.ts';
 import { typableCause } from '../../operations/selection.ts';
+import { durationText, elapsedText } from '../../support/durations.ts';
+import { plural } from '../../support/plurals.ts';
+import { quoted } from '../../support/shell.ts';
 import { kindOfMachine } from '../call/kind-names.ts';
-import { durationText } from '../terminal/durations.ts';
-import { GroupedError, quoted } from '../terminal/failures.ts';
+import { GroupedError } from '../terminal/failures.ts';
 
 /**
  * The findings that this file describes. `uncounted` (a store does not answer) is excluded, because
@@ -148,7 +150,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return { trouble, kind, count: 1, says: `${kind}: ${problem}`, causes: [], remedy };
     }
     case 'schedule_paused': {
-      const says = `${kind}: its schedule has been paused for ${durationText(now - finding.since)}`;
+      const says = `${kind}: its schedule has been paused for ${elapsedText(now - finding.since)}`;
       const remedy = `Its scheduled runs are skipped. To resume it, run: chartmesh send ${quoted(schedulerIdOf(kind))} resume`;
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
@@ -193,8 +195,8 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       );
     case 'failed_attempts': {
       const { step, attempts, since, at, key, error } = finding;
-      const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
-      const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
+      const what = `failed ${plural(attempts, 'attempt')} of the step ${step} in the last ${elapsedText(now - since)}`;
+      const latest = `the latest, ${elapsedText(now - at)} ago: ${error} (${kind}/${key})`;
       // The entity may have used up its retries since, and halted.
       const remedy = `Fix the cause if it persists. To see whether another attempt follows, run: chartmesh show ${quoted(`${kind}/${key}`)}`;
       return one(attempts, `${what}; ${latest}`, remedy);
@@ -202,12 +204,12 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     case 'failed_jobs': {
       const { latest } = finding;
       const detail = latest
-        ? `; the latest, ${durationText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
+        ? `; the latest, ${elapsedText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
         : '';
       const keys = quoted(kind + DEBOUNCED_SUFFIX);
       const next = `then run: chartmesh retry ${finding.isDebounced ? keys : name} --failed`;
       const what = finding.isDebounced
-        ? `debounced ${finding.count === 1 ? 'key is' : 'keys are'} stale`
+        ? `debounced ${plural(finding.count, 'key is', 'keys are')} stale`
         : 'failed';
       const fix = finding.isDebounced
         ? `List the keys with \`chartmesh ls entities ${keys} --state stale\`. If the job of a key is gone, post \`run\` with its current input, or \`cancel\`. Otherwise fix`
@@ -218,7 +220,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     case 'late':
       return one(
         finding.count,
-        `with a delay or message that is overdue, by up to ${durationText(now - (finding.since ?? now))}`,
+        `with a delay or message that is overdue, by up to ${elapsedText(now - (finding.since ?? now))}`,
         'Check the load of the nodes and the store, `maxAwake`, and open transactions. If you post with plain SQL, check the value of the `cluster` column.',
       );
     case 'stuck': {
@@ -232,11 +234,11 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     }
     case 'feed': {
       const { name: feed, waiting, heldUp, since, keys = [], failure } = finding;
-      const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - (since ?? now))}`;
+      const what = `entries wait for the feed ${feed}, the oldest for ${elapsedText(now - (since ?? now))}`;
       const ids = keys.map((key) => `${kind}/${key}`).join(', ');
       const examples = ids && ` for ${ids}${heldUp > keys.length ? ' and others' : ''}`;
       const latest = failure
-        ? `The latest error, ${durationText(now - failure.at)} ago: ${failure.error} (${kind}/${failure.key})`
+        ? `The latest error, ${elapsedText(now - failure.at)} ago: ${failure.error} (${kind}/${failure.key})`
         : 'The nodes that consume the feed log the error.';
       const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
       const remedy =

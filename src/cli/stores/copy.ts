@@ -4,6 +4,7 @@
  */
 import { POSTGRES_FORMAT } from '../../durable/store/postgres/schema.ts';
 import { ClusterError, preview } from '../../errors.ts';
+import { counted } from '../../support/plurals.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { StoreCommand } from '../call/call.ts';
 import { CopyError } from '../copy/copy-error.ts';
@@ -12,7 +13,7 @@ import { cellOf, Digest, translated } from '../copy/rows.ts';
 import { Source, type SourceRow } from '../copy/source.ts';
 import { OWN_TABLES, Target } from '../copy/target.ts';
 import { UsageError } from '../terminal/failures.ts';
-import { counted, ProgressLine } from '../terminal/progress.ts';
+import { ProgressLine } from '../terminal/progress.ts';
 import { type OpenStore, openStore } from './open-store.ts';
 
 /** The addresses and the permits of stopped nodes are of no use in the target. */

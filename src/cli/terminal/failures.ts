@@ -14,6 +14,7 @@ import {
 import { fieldsOf } from '../../fields.ts';
 import { redactedText } from '../../redaction/redacted-text.ts';
 import { isSecretName } from '../../redaction/redaction.ts';
+import { quoted } from '../../support/shell.ts';
 import { jsonText, printable } from './printer.ts';
 
 const SEE_HELP = 'See chartmesh --help.';
@@ -130,14 +131,6 @@ function hintOf(error: unknown): string | undefined {
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
   if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;
   return error instanceof ClusterError ? error.hint : undefined;
-}
-
-/**
- * Quotes a word for a POSIX shell. Keys may come from untrusted users, and must not run as commands
- * when an operator pastes a suggested command line.
- */
-export function quoted(word: string): string {
-  return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 function causesOf(error: unknown): readonly unknown[] {

@@ -36,8 +36,3 @@ export class ProgressLine {
     this.#isShown = false;
   };
 }
-
-/** Formats a number with its noun, as in `1 entity` or `20,000 entities`. */
-export function counted(count: number, one: string, several = `${one}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? one : several}`;
-}

@@ -1,6 +1,7 @@
 /** The application: the navigation, the open view, and the dialog of an action. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { escapeDirectionMarks } from '../../support/shell.ts';
 import { isInstance, type Place, queryOf } from '../protocol/place.ts';
 import { Page, routeOf } from './page.tsx';
 import { Empty } from './parts/elements.tsx';
@@ -8,7 +9,6 @@ import { useLive } from './parts/live.ts';
 import { go, usePlace } from './parts/navigation.ts';
 import { sleep } from './parts/platform.ts';
 import { type Session, SessionContext } from './parts/session.ts';
-import { escapeDirectionMarks } from './parts/words.ts';
 import { Sidebar } from './sidebar.tsx';
 import { summaryOf } from './views/overview.tsx';
 

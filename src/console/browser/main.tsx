@@ -1,7 +1,7 @@
 /** The entry of the console in the browser. */
 import { options, render } from 'preact';
+import { escapeDirectionMarks } from '../../support/shell.ts';
 import { App } from './app.tsx';
-import { escapeDirectionMarks } from './parts/words.ts';
 import { restoreTheme } from './theme.ts';
 
 function escaped(children: unknown): unknown {

@@ -4,15 +4,16 @@ import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import { INCOMPATIBLE_MACHINE, UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
 import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
-import { spanText } from '../../inventory/labels.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import { someNames } from '../../operations/diagnosis/service-findings.ts';
+import { durationText } from '../../support/durations.ts';
+import { counted, plural } from '../../support/plurals.ts';
 import { failedIn, staleIn } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
-import { instances, several, titleOf } from './sentences.ts';
+import { instances, titleOf } from './sentences.ts';
 
 /** How many causes of one kind the overview lists. The kind's own page lists more. */
 const MAX_CAUSES = 3;
@@ -82,7 +83,7 @@ function byCause({ type: kind, machine, count: all, causes }: Stopped, most: num
   const rest = named.reduce((left, [count]) => left - count, all);
   if (rest <= 0) return named;
   const other = named.length > 0 ? ' with other errors' : '';
-  const title = `${instances(rest, machine)} ${rest === 1 ? 'is' : 'are'} ${kind}${other}`;
+  const title = `${instances(rest, machine)} ${plural(rest, 'is', 'are')} ${kind}${other}`;
   const detail = 'The list of halted entities shows their errors';
   return [...named, [named.length > 0 ? 0 : rest, { kind, title, detail, since: null, place }]];
 }
@@ -167,7 +168,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     }
     case 'failed_attempts': {
       const { step, attempts, since, key, error } = finding;
-      const title = `${several(attempts, 'failed attempt')} of the step ${step} in ${name}`;
+      const title = `${counted(attempts, 'failed attempt')} of the step ${step} in ${name}`;
       const detail = `The latest: ${shortened(error, MAX_CAUSE_LENGTH)}`;
       return { kind: 'failing', title, detail, since, place: { machine, key } };
     }
@@ -181,7 +182,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
         : remedy;
       if (isDebounced) {
         const { count, isAtLeast } = finding;
-        const title = `${isAtLeast ? 'At least ' : ''}${several(count, 'debounced key')} of ${name} ${count === 1 ? 'is' : 'are'} stale`;
+        const title = `${isAtLeast ? 'At least ' : ''}${counted(count, 'debounced key')} of ${name} ${plural(count, 'is', 'are')} stale`;
         const keys = staleIn(machine + DEBOUNCED_SUFFIX);
         return { kind: 'failed', title, detail, since: null, place: keys };
       }
@@ -189,12 +190,12 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       return { kind: 'failed', title, detail, since: null, place: failedIn(machine) };
     }
     case 'dead_letters': {
-      const title = `${several(finding.count, 'dead letter')} of ${name}`;
+      const title = `${counted(finding.count, 'dead letter')} of ${name}`;
       const detail = 'Refused messages: resend those that should still run, and discard the others';
       return { kind: 'dead', title, detail, since: null, place: { view: 'dead-letters', machine } };
     }
     case 'late': {
-      const title = `${atLeast(finding)} ${finding.count === 1 ? 'has' : 'have'} a late delay or message`;
+      const title = `${atLeast(finding)} ${plural(finding.count, 'has', 'have')} a late delay or message`;
       const detail =
         'Check the load of the nodes and the store, and the cluster name in posts from plain SQL';
       return { kind: 'late', title, detail, since: finding.since, place };
@@ -203,14 +204,14 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       const { count, state, since, declaredMs } = finding;
       // Unless a state has an id of its own, its id begins with that of the machine.
       const path = state.slice(state.indexOf('.') + 1);
-      const title = `${atLeast(finding)} ${count === 1 ? 'is' : 'are'} stuck in ${path}`;
-      const detail = `It should take at most ${spanText(declaredMs)}`;
+      const title = `${atLeast(finding)} ${plural(count, 'is', 'are')} stuck in ${path}`;
+      const detail = `It should take at most ${durationText(declaredMs)}`;
       return { kind: 'pile', title, detail, since, place: { machine, state } };
     }
     case 'feed': {
       const { waiting, heldUp, since, failure } = finding;
       const error = failure ? `: ${shortened(failure.error, MAX_CAUSE_LENGTH)}` : '';
-      const title = `The feed ${finding.name} of ${name} is ${several(waiting, 'transition')} behind`;
+      const title = `The feed ${finding.name} of ${name} is ${counted(waiting, 'transition')} behind`;
       const detail =
         heldUp > 0
           ? `Its handler fails for ${instances(heldUp, machine)}${error}`

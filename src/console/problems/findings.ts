@@ -12,13 +12,13 @@ import {
 import { nodeFindingsIn } from '../../operations/diagnosis/node-findings.ts';
 import type { Examined } from '../../operations/inventory/examined.ts';
 import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts';
+import { counted, plural } from '../../support/plurals.ts';
 import type { LimitRow, Problem } from '../protocol/views.ts';
 import { brokenIn } from './broken.ts';
 import { type Mesh, pair } from './mesh.ts';
 import { limitProblem } from './pauses.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { reportedProblems } from './reported.ts';
-import { several } from './sentences.ts';
 import { serviceProblems } from './services.ts';
 import {
   type ClusterCounts,
@@ -139,13 +139,13 @@ function troublesOf({ counts, mesh, names }: Around): Problem[] {
       ['s', 'x'].includes(rows[row]?.[column] ?? '') ? (since.get(pair(from, node)) ?? []) : [],
     );
     const isLost = lost > silent;
-    const of = `of ${several(looking, 'node')}`;
+    const of = `of ${counted(looking, 'node')}`;
     found.push({
       kind: isLost ? 'lost' : 'silent',
       title: `${nameOf(node)} is ${isLost ? 'down' : 'silent'}`,
       detail: isLost
-        ? `${lost} ${of} ${lost === 1 ? 'has lost it, and tries' : 'have lost it, and try'} to reconnect`
-        : `${silent} ${of} ${silent === 1 ? 'receives' : 'receive'} nothing from it`,
+        ? `${lost} ${of} ${plural(lost, 'has lost it, and tries', 'have lost it, and try')} to reconnect`
+        : `${silent} ${of} ${plural(silent, 'receives', 'receive')} nothing from it`,
       since: times.length > 0 ? Math.min(...times) : null,
       place: { machine, state: isLost ? 'peer.disconnected.waiting' : 'peer.connected.suspect' },
     });
@@ -202,7 +202,7 @@ function seedsOf({ counts, waitingSeeds }: Around): Problem[] {
   return [
     {
       kind: 'seed',
-      title: `${several(waitingSeeds?.length || count, 'seed')} cannot be reached`,
+      title: `${counted(waitingSeeds?.length || count, 'seed')} cannot be reached`,
       since: oldest,
       detail: 'The nodes keep trying these addresses, which are listed in their seeds option',
       place: { machine: 'node:seed', state },

@@ -1,7 +1,7 @@
 /** The console's wording of the findings in limits. */
 import { type LimitFinding, LONG_PAUSE_ADVICE } from '../../operations/diagnosis/limit-findings.ts';
+import { counted, plural } from '../../support/plurals.ts';
 import type { LimitRow, Problem } from '../protocol/views.ts';
-import { several } from './sentences.ts';
 
 export function limitProblem(finding: LimitFinding<LimitRow>): Problem {
   const rest = { since: null, place: { view: 'limits' } } as const;
@@ -14,7 +14,7 @@ export function limitProblem(finding: LimitFinding<LimitRow>): Problem {
     case 'paused': {
       const { name, kinds, queued, paused } = finding.limit;
       const title = `The limit ${name} is paused${paused?.by ? ` by ${paused.by}` : ''}`;
-      const waiting = `${several(queued, 'step')} ${queued === 1 ? 'waits' : 'wait'}`;
+      const waiting = `${counted(queued, 'step')} ${plural(queued, 'waits', 'wait')}`;
       const end = paused?.until ? 'the pause ends' : 'it is resumed';
       const advice = finding.type === 'long_pause' ? `. ${LONG_PAUSE_ADVICE}` : '';
       const detail = `${waiting} until ${end}. It applies to ${kinds.join(', ')}${advice}`;

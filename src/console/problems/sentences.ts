@@ -1,9 +1,7 @@
 /** The words that the titles of all problems share. */
+import { counted } from '../../support/plurals.ts';
 
 export const titleOf = (machine: string): string => machine.slice(machine.indexOf(':') + 1);
-
-export const several = (count: number, one: string, more = `${one}s`): string =>
-  `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
 
 /**
  * Formats a count such as `3 orders`. Most kinds already have a plural name, so a single one is
@@ -13,5 +11,5 @@ export function instances(count: number, machine: string): string {
   const title = titleOf(machine);
   // Names such as `index`, `delivery` and `index.debounced` have no plural with a mere `s`.
   const regular = /[hxyz]$|\./.test(title) ? `instances of ${title}` : `${title}s`;
-  return several(count, `instance of ${title}`, title.endsWith('s') ? title : regular);
+  return counted(count, `instance of ${title}`, title.endsWith('s') ? title : regular);
 }

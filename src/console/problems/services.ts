@@ -8,8 +8,8 @@ import {
   someNames,
 } from '../../operations/diagnosis/service-findings.ts';
 import type { ServiceSurvey } from '../../operations/inventory/service-survey.ts';
+import { counted } from '../../support/plurals.ts';
 import type { Problem } from '../protocol/views.ts';
-import { several } from './sentences.ts';
 
 /** Callers may build names from requests, which must not push other problems out of view. */
 const MAX_PROBLEMS = 10;
@@ -25,7 +25,7 @@ export function serviceProblems(
   const nameOf = (id: string) => names.get(id) ?? id;
   const problems = findings.slice(0, MAX_PROBLEMS).map((found) => problemOf(found, nameOf));
   if (findings.length === problems.length) return problems;
-  const title = `${several(findings.length - problems.length, 'more problem')} in services or groups`;
+  const title = `${counted(findings.length - problems.length, 'more problem')} in services or groups`;
   const detail = 'The command chartmesh doctor lists all of them';
   return [...problems, { kind: 'note', title, detail, since: null, place: {} }];
 }
@@ -53,7 +53,7 @@ function problemOf(found: ServiceFinding, nameOf: (id: string) => string): Probl
     };
   }
   const callers = someNames(found.callers.map(nameOf));
-  const detail = `${several(found.count, 'call')} from ${callers} failed. ${remedy}`;
+  const detail = `${counted(found.count, 'call')} from ${callers} failed. ${remedy}`;
   if (found.trouble === 'empty_group') {
     const title = `Calls of the group ${short(found.group)} find no member`;
     return { kind: 'group', title, detail, since: null, place: { view: 'groups' } };

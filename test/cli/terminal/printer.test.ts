@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { durationText, readDuration } from '../../../src/cli/terminal/durations.ts';
+import { readDuration } from '../../../src/cli/terminal/durations.ts';
 import { jsonText, Printer } from '../../../src/cli/terminal/printer.ts';
 
 function printed(print: (printer: Printer) => void, terminal: { readonly columns?: number } = {}) {
@@ -52,9 +52,7 @@ test('`--json` prints values that JSON lacks, such as BigInt, Map and Error, as 
   expect(jsonText(undefined)).toBe('null');
 });
 
-test('a duration is printed in the largest unit of which it has at least two, and is parsed from forms such as 1.5h', () => {
-  const times = [900, 119_000, 120_000, 7_200_000, 172_800_000].map(durationText);
-  expect(times).toEqual(['0 s', '119 s', '2 min', '2 h', '2 d']);
+test('a duration is parsed from forms such as 1.5h', () => {
   const read = ['30s', '1.5h', '2 d'].map((text) => readDuration('older', text));
   expect(read).toEqual([30_000, 5_400_000, 172_800_000]);
 });

@@ -64,8 +64,8 @@ test('each node warns once of a shortened retention, with both values, the times
   const remedy =
     'If that is a mistake, roll back: starting a node with the longer value cancels the deletion.';
   const both = [
-    `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 days) to 90 ms. Finished entities that are older than the new value are deleted with their history. Deletion begins at ${start} with those that finished last, and reaches all of them at ${end}. ${remedy}`,
-    `the kind orders: history.keepMs is shortened from 7776000000 ms (90 days) to 90 ms. From ${end} on, all history entries that are older than the new value are deleted. ${remedy}`,
+    `the kind orders: forgetAfterMs is shortened from 7776000000 ms (90 d) to 90 ms. Finished entities that are older than the new value are deleted with their history. Deletion begins at ${start} with those that finished last, and reaches all of them at ${end}. ${remedy}`,
+    `the kind orders: history.keepMs is shortened from 7776000000 ms (90 d) to 90 ms. From ${end} on, all history entries that are older than the new value are deleted. ${remedy}`,
   ];
   await site.sim.advance(2 * MINUTE_MS);
   expect(site.warnings()).toEqual(both);
@@ -141,7 +141,7 @@ test('a retention that is shortened right after an upgrade is reported, and its 
   await site.deploy(intended);
   await site.deploy({ forgetAfterMs: 90 });
   await site.deploy(intended);
-  expect(site.warnings()).toEqual([expect.stringContaining('(90 days) to 90 ms')]);
+  expect(site.warnings()).toEqual([expect.stringContaining('(90 d) to 90 ms')]);
 });
 
 test('a damaged row of the stored retention is treated as unlimited retention', async () => {

@@ -1,9 +1,10 @@
 /** The dialogs of the actions on everything that matches a filter. */
 import { useState } from 'preact/hooks';
+import { durationText } from '../../../support/durations.ts';
 import { isDebounced, isFailed, isStale, type Place } from '../../protocol/place.ts';
 import type { Letter } from '../../protocol/views.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
-import { day, span, timeOfDay, titleOf } from '../parts/words.ts';
+import { day, timeOfDay, titleOf } from '../parts/words.ts';
 import { BulkDialog } from './bulk-dialog.tsx';
 import {
   CancelFields,
@@ -38,7 +39,7 @@ function Selection({ place }: { place: Place }) {
   const conditions = [
     status && `with the status ${status}`,
     state && (isFailed(place) ? 'that have failed' : `in ${state}`),
-    older && `in their state for ${span(Number(older))} or more`,
+    older && `in their state for ${durationText(Number(older))} or more`,
     prefix && `whose key begins with “${prefix}”`,
     since && `whose state has changed since ${day(Number(since))}, ${timeOfDay(Number(since))}`,
     outdated && 'of an older version',

@@ -4,10 +4,11 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { counted, plural } from '../../../support/plurals.ts';
 import { type Batch, type BatchResult, queuedFirst } from '../../protocol/actions.ts';
 import type { Place } from '../../protocol/place.ts';
 import { get, post } from '../parts/requests.ts';
-import { counted, messageOf, number } from '../parts/words.ts';
+import { messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
 import { routeFor } from './fields.tsx';
 
@@ -86,7 +87,7 @@ export function BulkDialog(props: Props) {
       {props.warnsOfUnfinished && isCounted && !result && total > 0 && (
         <p class={unfinished > 0 ? 'callout alarm' : 'soft'}>
           {unfinished > 0
-            ? `${number(unfinished)} of them ${unfinished === 1 ? 'is' : 'are'} unfinished, and will never finish.`
+            ? `${number(unfinished)} of them ${plural(unfinished, 'is', 'are')} unfinished, and will never finish.`
             : 'All of them have finished.'}
         </p>
       )}

@@ -1,7 +1,8 @@
 /** The dialogs that pause and resume a limit. */
+
+import { counted } from '../../../support/plurals.ts';
 import type { LimitRow } from '../../protocol/views.ts';
 import { post } from '../parts/requests.ts';
-import { counted } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
 
 const MINUTE_MS = 60_000;

@@ -1,10 +1,11 @@
 /** Repairs an entity in two steps: the user enters changes, and then confirms their plan. */
 import { useState } from 'preact/hooks';
+import { counted } from '../../../support/plurals.ts';
 import type { Plan } from '../../protocol/actions.ts';
 import { entityAt } from '../parts/navigation.ts';
 import { post } from '../parts/requests.ts';
 import { Preview } from '../parts/tree.tsx';
-import { counted, parseObject } from '../parts/words.ts';
+import { parseObject } from '../parts/words.ts';
 import { Checkbox, Dialog, JsonField, reported } from './dialog.tsx';
 import { type Entity, idOf } from './entity-dialogs.tsx';
 

@@ -1,11 +1,12 @@
 /** The chart of a machine, with the number of instances in each state. */
 import { useMemo, useRef } from 'preact/hooks';
+import { elapsedText } from '../../../support/durations.ts';
 import type { DrawnLine } from '../../drawing/graph.ts';
 import { type Place, withFilters } from '../../protocol/place.ts';
 import type { MachineView } from '../../protocol/views.ts';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
-import { capSign, number, shortNumber, span } from '../parts/words.ts';
+import { capSign, number, shortNumber } from '../parts/words.ts';
 import { ChartDrawing, type Painter } from './drawing.tsx';
 import { linePath } from './shapes.ts';
 
@@ -15,7 +16,7 @@ export function CountsChart({ view, place }: { view: MachineView; place: Place }
     state: ({ id }) => {
       const state = view.states.find((each) => each.id === id);
       const { count = 0, oldest = null, stuck = 0, isLeaf = false, isFinal = false } = state ?? {};
-      const age = oldest === null || isFinal ? undefined : span(now() - oldest);
+      const age = oldest === null || isFinal ? undefined : elapsedText(now() - oldest);
       const isChosen = place.state === id;
       const sign = capSign(state?.isCapped);
       const obstacle = state?.obstacle;

@@ -1,8 +1,10 @@
 /** The chart of one instance, with the path that it has taken. */
+
+import { durationText, elapsedText } from '../../../support/durations.ts';
 import type { InstanceView, Transition } from '../../protocol/views.ts';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
-import { countdown, duration, span } from '../parts/words.ts';
+import { countdown } from '../parts/words.ts';
 import { ChartDrawing, type Painter } from './drawing.tsx';
 import { pathOf } from './path.ts';
 
@@ -23,12 +25,12 @@ export function PathChart({ view, transitions, marked }: Props) {
       const link = href({ machine, state: id });
       const mark = marked?.active.includes(id) ? ' marked' : '';
       if (since !== undefined) {
-        const time = status === 'done' ? undefined : span(now() - since);
+        const time = status === 'done' ? undefined : elapsedText(now() - since);
         const says = time ? `, active for ${time}` : ', reached';
         return { look: `current ${tone}${mark}`, says, href: link, seq: visit?.seq, time };
       }
       if (visit) {
-        const time = visit.times > 1 ? `${visit.times} times` : duration(visit.spentMs);
+        const time = visit.times > 1 ? `${visit.times} times` : durationText(visit.spentMs);
         const says = `, visited in transition ${visit.seq}`;
         return { look: `visited${mark}`, says, href: link, seq: visit.seq, time };
       }

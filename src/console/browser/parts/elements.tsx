@@ -1,9 +1,10 @@
 /** The small elements from which all views are built. */
 import type { ComponentChildren } from 'preact';
+import { elapsedText } from '../../../support/durations.ts';
 import type { Link, Sender, WithGaps } from '../../protocol/views.ts';
 import { entityAt, href } from './navigation.ts';
 import { now } from './platform.ts';
-import { day, span, timeOfDay } from './words.ts';
+import { day, timeOfDay } from './words.ts';
 
 const ICONS = {
   alert: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.1',
@@ -135,7 +136,7 @@ export function Scroller({ label, children }: { label: string; children: Compone
 }
 
 export function Age({ since }: { since: number }) {
-  return <time title={`${day(since)}, ${timeOfDay(since)}`}>{span(now() - since)}</time>;
+  return <time title={`${day(since)}, ${timeOfDay(since)}`}>{elapsedText(now() - since)}</time>;
 }
 
 export function EntityLink({ link }: { link: Link }) {

@@ -1,4 +1,7 @@
 /** Formats numbers, times and names. */
+import { elapsedText } from '../../../support/durations.ts';
+import { counted } from '../../../support/plurals.ts';
+import { quoted } from '../../../support/shell.ts';
 
 export const number = new Intl.NumberFormat('en').format;
 
@@ -14,28 +17,6 @@ export const shortNumber = (count: number): string =>
 /** The sign after a count that has stopped at its cap, as in `10,000+`. */
 export const capSign = (isCapped = false): string => (isCapped ? '+' : '');
 
-export const counted = (count: number, one: string, several = `${one}s`): string =>
-  `${number(count)} ${count === 1 ? one : several}`;
-
-/** Each unit with its size and the duration from which it is used, in seconds. */
-const UNITS = [
-  ['d', 86_400, 86_400],
-  ['h', 3_600, 6_000],
-  ['min', 60, 60],
-] as const;
-
-/** Formats a duration, such as `90 min` or `1.6 h`. */
-export function span(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1_000));
-  const [unit, size] = UNITS.find(([, , from]) => seconds >= from) ?? ['s', 1];
-  const value = seconds / size;
-  return `${size <= 60 || value >= 10 ? Math.floor(value) : Math.floor(value * 10) / 10} ${unit}`;
-}
-
-/** Like `span`, with milliseconds below a second. */
-export const duration = (ms: number): string =>
-  ms < 1_000 ? `${Math.max(0, Math.round(ms))} ms` : span(ms);
-
 /**
  * A delay is shown as late only beyond this time, because it may have fired since the last poll.
  */
@@ -43,9 +24,9 @@ export const OVERDUE_MS = 3_000;
 
 /** `in 1:05`, `in 29 d` or `2 min late`. */
 export function countdown(leftMs: number): string {
-  if (-leftMs > OVERDUE_MS) return `${span(-leftMs)} late`;
+  if (-leftMs > OVERDUE_MS) return `${elapsedText(-leftMs)} late`;
   const seconds = Math.max(0, Math.ceil(leftMs / 1_000));
-  if (seconds >= 600) return `in ${span(seconds * 1_000)}`;
+  if (seconds >= 600) return `in ${elapsedText(seconds * 1_000)}`;
   return `in ${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }
 
@@ -67,12 +48,6 @@ export const NODE_CHARTS: Readonly<Record<string, string>> = {
 export const titleOf = (machine: string): string =>
   NODE_CHARTS[machine] ?? machine.slice(machine.indexOf(':') + 1);
 
-const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
-const codeOf = (mark: string) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`;
-
-/** Direction marks would reverse the text around them, and make two keys look alike. */
-export const escapeDirectionMarks = (text: string): string => text.replace(DIRECTION_MARKS, codeOf);
-
 interface Target {
   readonly machine: string;
   readonly key: string;
@@ -86,17 +61,6 @@ export function commandFor({ machine, key, nodeName, status }: Target): string |
   if (!kind || (status !== 'active' && status !== 'halted')) return null;
   const target = quoted(type === 'actor' ? `${kind}/${key}@${nodeName}` : `${kind}/${key}`);
   return `npx chartmesh ${status === 'halted' ? `retry ${target}` : `send ${target} EVENT`}`;
-}
-
-/**
- * Quotes a word for a POSIX shell. Keys may come from untrusted users, and must not run as commands
- * when an operator pastes a suggested command line.
- */
-function quoted(word: string): string {
-  if (/^[\w@:./-]+$/.test(word)) return word;
-  // Direction marks are shown as escapes, which bash and zsh read in `$'...'`.
-  const escaped = (mark: string) => `'$'${codeOf(mark)}''`;
-  return `'${word.replaceAll("'", "'\\''").replace(DIRECTION_MARKS, escaped)}'`;
 }
 
 /**

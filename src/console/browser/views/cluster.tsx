@@ -1,9 +1,10 @@
 /** The nodes, their links, and their latest events. */
 import { useMemo } from 'preact/hooks';
+import { counted } from '../../../support/plurals.ts';
 import type { ClusterView, Headline, NodeKind } from '../../protocol/views.ts';
 import { Age, Badge, Card, Empty, Heading, Scroller } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { counted, NODE_CHARTS, number, versionText } from '../parts/words.ts';
+import { NODE_CHARTS, number, versionText } from '../parts/words.ts';
 import { Problems } from './problems.tsx';
 
 type Nodes = ClusterView['nodes'];

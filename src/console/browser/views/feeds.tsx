@@ -1,4 +1,6 @@
 /** The feeds of all kinds, with their lag. */
+
+import { counted } from '../../../support/plurals.ts';
 import type { FeedsView } from '../../protocol/views.ts';
 import {
   Age,
@@ -12,7 +14,7 @@ import {
   Unknown,
 } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { counted, number, titleOf } from '../parts/words.ts';
+import { number, titleOf } from '../parts/words.ts';
 
 export function FeedsPage({ view: { feeds, failures } }: { view: FeedsView }) {
   return (

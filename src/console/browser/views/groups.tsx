@@ -1,7 +1,9 @@
 /** The plain groups of actors, with the nodes of their members. */
+
+import { counted } from '../../../support/plurals.ts';
 import type { GroupsView } from '../../protocol/views.ts';
 import { Badge, Empty, Gaps, Heading, Scroller } from '../parts/elements.tsx';
-import { counted, number } from '../parts/words.ts';
+import { number } from '../parts/words.ts';
 
 export function GroupsPage({ view: { groups, total, failures } }: { view: GroupsView }) {
   return (

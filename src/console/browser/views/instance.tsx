@@ -1,6 +1,7 @@
 /** One entity or actor: why it waits, its path on the chart, its timeline and its context. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { durationText } from '../../../support/durations.ts';
 import { kindOf } from '../../protocol/place.ts';
 import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
@@ -20,7 +21,7 @@ import { href } from '../parts/navigation.ts';
 import { get } from '../parts/requests.ts';
 import { useSession } from '../parts/session.ts';
 import { Tree } from '../parts/tree.tsx';
-import { commandFor, duration, messageOf, titleOf } from '../parts/words.ts';
+import { commandFor, messageOf, titleOf } from '../parts/words.ts';
 import { Letters } from './letters.tsx';
 import { TimelineCard, useTimeline } from './timeline.tsx';
 import { TraceCard } from './trace.tsx';
@@ -58,7 +59,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
           <b title={view.state}>{view.shortState}</b> {status === 'done' ? 'reached' : 'for'}{' '}
           <Age since={view.since} />
           {status === 'done' && ' ago'}
-          {view.expectedMs !== null && `, expected within ${duration(view.expectedMs)}`}
+          {view.expectedMs !== null && `, expected within ${durationText(view.expectedMs)}`}
         </span>
         {parent && (
           <span>

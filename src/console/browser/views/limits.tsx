@@ -1,11 +1,13 @@
 /** The limits of steps, with their queues and pauses. */
+
+import { durationText, elapsedText } from '../../../support/durations.ts';
 import type { LimitRow, LimitsView } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { PauseDialog, ResumeDialog } from '../actions/limit-dialogs.tsx';
 import { Badge, By, Empty, Gaps, Heading, Scroller, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
-import { duration, number, span } from '../parts/words.ts';
+import { number } from '../parts/words.ts';
 
 export function LimitsPage({ view: { limits, failures } }: { view: LimitsView }) {
   return (
@@ -96,7 +98,7 @@ function Status({ paused, queued }: LimitRow) {
     <>
       <Badge tone="warn">Paused</Badge> <By by={paused.by} />
       <div class="soft">
-        {paused.until === null ? 'until resumed' : `${span(paused.until - now())} left`}
+        {paused.until === null ? 'until resumed' : `${elapsedText(paused.until - now())} left`}
       </div>
     </>
   );
@@ -110,7 +112,7 @@ function rulesOf({
   groupRate,
 }: LimitRow): readonly string[] {
   const rateOf = ({ count, perMs }: { count: number; perMs: number }) =>
-    `${number(count)} in ${duration(perMs)}`;
+    `${number(count)} in ${durationText(perMs)}`;
   return [
     ...(concurrency === null ? [] : [`${number(concurrency)} at once`]),
     ...(perNode === undefined ? [] : [`up to ${number(perNode)} at once on each node`]),

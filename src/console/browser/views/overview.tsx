@@ -1,8 +1,10 @@
 /** The first view: what is broken, and what each kind is doing. */
+
+import { counted } from '../../../support/plurals.ts';
 import type { MachineSummary, Overview, UnservedKind } from '../../protocol/views.ts';
 import { Badge, Card, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { capSign, counted, number, titleOf } from '../parts/words.ts';
+import { capSign, number, titleOf } from '../parts/words.ts';
 import { ClusterPage } from './cluster.tsx';
 import { Problems } from './problems.tsx';
 import { QueueFigures } from './queue.tsx';

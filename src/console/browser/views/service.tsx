@@ -1,9 +1,11 @@
 /** One service: its replicas, their last failures, and its methods. */
 import type { CallFailure } from '../../../inspect/service-reports.ts';
+import { elapsedText } from '../../../support/durations.ts';
+import { counted } from '../../../support/plurals.ts';
 import type { ServiceView, SurveyedMethod, SurveyedReplica } from '../../protocol/views.ts';
 import { Badge, Card, Empty, Gaps, Heading, Scroller } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { counted, number, span } from '../parts/words.ts';
+import { number } from '../parts/words.ts';
 import { Problems } from './problems.tsx';
 import { CountCells, CountHeadings, ServiceStatus } from './services.tsx';
 
@@ -121,7 +123,7 @@ function Failure({ node, method, error, location, agoMs }: CallFailure & { node:
         </small>
         {location !== null && <code class="location">{location}</code>}
       </div>
-      <span class="when">{span(agoMs)} ago</span>
+      <span class="when">{elapsedText(agoMs)} ago</span>
     </li>
   );
 }

@@ -1,9 +1,10 @@
 /** All services, with the health of their replicas. */
 import { RECENT_MINUTES } from '../../../inspect/service-reports.ts';
+import { counted } from '../../../support/plurals.ts';
 import type { ServiceSummary, ServicesView } from '../../protocol/views.ts';
 import { Badge, Card, Empty, Gaps, Heading, Scroller } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { counted, number } from '../parts/words.ts';
+import { number } from '../parts/words.ts';
 
 /** The overview must leave room for the kinds. */
 const MAX_IN_OVERVIEW = 12;

@@ -1,7 +1,8 @@
 /** The trace of a job: its creation, the steps with a failed attempt, and its cancellation. */
+
+import { counted } from '../../../support/plurals.ts';
 import type { Trace } from '../../protocol/views.ts';
 import { Age, By, Card, Icon } from '../parts/elements.tsx';
-import { counted } from '../parts/words.ts';
 
 export function TraceCard({ trace }: { trace: Trace }) {
   const { createdAt, cancel, steps, earlier } = trace;

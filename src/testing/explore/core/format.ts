@@ -1,4 +1,4 @@
-/** Formats values, events and durations for traces. */
+/** Formats values, states and events for traces. */
 import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
 import { cut } from '../../../errors.ts';
@@ -22,17 +22,6 @@ export function formatValue(value: unknown): string {
 
 export function formatError(error: unknown): string {
   return String(fieldsOf(error).message ?? error);
-}
-
-const UNITS = [
-  ['days', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-] as const;
-
-export function formatDuration(ms: number): string {
-  const [unit, size] = UNITS.find(([, each]) => ms >= 1.9 * each) ?? ['s', 1_000];
-  return `${Math.round(ms / size)} ${unit}`;
 }
 
 export function formatState(value: StateValue | undefined): string {

@@ -14,9 +14,9 @@ import type {
   WriteRequest,
 } from '../../../durable/store/entity-store.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
+import { durationText } from '../../../support/durations.ts';
 import { observedStore } from '../../simulation/observed-store.ts';
 import { createSimulation, type Simulation } from '../../simulation/simulation.ts';
-import { formatDuration } from '../core/format.ts';
 import { coarse } from '../core/keys.ts';
 import type { NodeHost, RunNode } from '../core/node.ts';
 import type { Hold } from '../core/restart-order.ts';
@@ -208,7 +208,7 @@ export class ExploredNode implements RunNode {
     this.#host.crashed();
     this.#crash = null;
     if (downMs > 0) {
-      trace.push(entryOf('time', `no process runs for ${formatDuration(downMs)}`));
+      trace.push(entryOf('time', `no process runs for ${durationText(downMs)}`));
       await this.#sim.advance(downMs);
     }
     const overdue = stored.writes.filter(

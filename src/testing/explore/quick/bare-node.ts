@@ -12,7 +12,7 @@ import { type AnyKind, definitionOf } from '../../../durable/kind.ts';
 import { isQueuedDue } from '../../../durable/record/due-times.ts';
 import type { SentRow } from '../../../durable/store/entity-store.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
-import { formatDuration } from '../core/format.ts';
+import { durationText } from '../../../support/durations.ts';
 import { coarse } from '../core/keys.ts';
 import type { NodeHost, RunNode } from '../core/node.ts';
 import { entryOf } from '../core/trace.ts';
@@ -147,7 +147,7 @@ export class BareNode implements RunNode {
     this.#host.crashed();
     this.#crash = null;
     if (downMs > 0) {
-      this.#host.trace.push(entryOf('time', `no process runs for ${formatDuration(downMs)}`));
+      this.#host.trace.push(entryOf('time', `no process runs for ${durationText(downMs)}`));
       this.nowMs += downMs;
     }
     // A new process loads the due entities together, kind by kind, before it polls its inbox.

@@ -59,6 +59,7 @@ export class LeaseHolder {
     this.ownership = new Ownership({
       node: name,
       store,
+      storeName: 'memory',
       clock: this.clock,
       random,
       mesh: {

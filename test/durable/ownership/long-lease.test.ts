@@ -25,6 +25,7 @@ async function startHolder() {
   const holder = new Ownership({
     node: 'holder',
     store,
+    storeName: 'memory',
     clock: sim.clock,
     random: sim.node('n1').random,
     mesh: { send: ignore, probe: async () => false },
@@ -53,7 +54,9 @@ test.for([
   async ([isRefused, state]) => {
     const { sim, session, holder, faults } = await startHolder();
     faults.refusesJoins = isRefused;
-    const serves = [{ kind: 'other', version: 1, leaseMs: 30_000, neededLeaseMs: 30_000 }];
+    const serves = [
+      { kind: 'other', version: 1, keepHistoryMs: null, leaseMs: 30_000, neededLeaseMs: 30_000 },
+    ];
     await sim.settle(session.join(7, 'blocked', serves, 1));
     await sim.advance(3_000);
     faults.isSilent = true;

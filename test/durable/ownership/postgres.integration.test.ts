@@ -49,6 +49,7 @@ describePostgres('ownership on PostgreSQL', () => {
     const ownership = new Ownership({
       node,
       store,
+      storeName: 'postgres',
       clock: systemClock,
       random: systemRandom,
       mesh: {

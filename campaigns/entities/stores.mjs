@@ -31,6 +31,11 @@ export class FaultyStore {
     return this.#store.spansMachines;
   }
 
+  addressOf = (...args) => this.#store.addressOf(...args);
+  records = (...args) => this.#store.records(...args);
+  clustersWith = (...args) => this.#store.clustersWith(...args);
+  retentionOf = (...args) => this.#store.retentionOf(...args);
+
   async open(cluster, clock, options) {
     const session = await this.#store.open(cluster, clock, options);
     const lossy = (method) => async (request) => {

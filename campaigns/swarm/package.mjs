@@ -19,7 +19,7 @@ export async function loadPackage(folder) {
   const { version } = require('./package.json');
   const lacks = [
     ...(chartmesh.nextCronTime ? [] : SINCE_0_7),
-    ...(chartmesh.sequence().ifFailed ? [] : SINCE_1_0),
+    ...(chartmesh.ifFailed ? [] : SINCE_1_0),
     ...(chartmesh.debounced ? [] : SINCE_1_1),
     ...(/^(0|1\.[01])\./.test(version) ? SINCE_1_2 : []),
     ...(/^(0|1\.[012])\./.test(version) ? SINCE_1_3 : []),

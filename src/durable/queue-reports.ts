@@ -21,8 +21,7 @@ interface KeyRange {
 
 /**
  * Finds the halted entities that have a creation waiting in their inbox. `isWhole` is false if the
- * result is incomplete, because `maxPages` was reached or a query failed. Nodes of releases up to
- * 0.5.0 refuse this query.
+ * result is incomplete, because `maxPages` was reached or a query failed.
  */
 export async function blockedKeys(
   cluster: EntityCluster,
@@ -48,7 +47,7 @@ export async function blockedKeys(
 /**
  * Reads a kind's statistics for the last hour.
  *
- * @throws EntityError, also if the query reaches a node of a release up to 0.5.0
+ * @throws EntityError
  */
 export function readLastHour(cluster: EntityCluster, kind: string): Promise<LastHour> {
   return serviceOf(cluster).router.query(kind, 'lastHour', {});

@@ -6,7 +6,7 @@
 /** Ends the message of a node that refuses a request because its release does not support it. */
 export const OLDER_RELEASE = 'its release may be older';
 
-/** Begins the error of an unreadable record, for which earlier releases send no error code. */
+/** Begins the error of an unreadable record, which is stored without its error code. */
 export const UNREADABLE_RECORD = 'The stored entity cannot be restored';
 
 /** Precedes the list of differences between a record and its machine. */

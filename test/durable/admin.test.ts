@@ -51,7 +51,7 @@ test.each([
 });
 
 test.each([true, false])(
-  '`resetAttempts` travels as a request type that older owners refuse (restart: %s)',
+  '`resetAttempts` travels as a request type of its own (restart: %s)',
   (restarts) => {
     const request = { type: 'retry', id: 'i', restarts, resetsAttempts: true } as const;
     const sequence = { channel: 1, series: 1, index: 1 };

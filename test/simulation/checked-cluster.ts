@@ -299,6 +299,9 @@ function deferredStore(store: () => SimulatedStore): EntityStore {
     },
     open: (cluster, clock) => store().open(cluster, clock),
     addressOf: (cluster) => store().addressOf(cluster),
+    records: (...args) => store().records(...args),
+    clustersWith: (kind) => store().clustersWith(kind),
+    retentionOf: (cluster, kind) => store().retentionOf(cluster, kind),
   };
 }
 

@@ -5,6 +5,7 @@ import { onTestFinished } from 'vitest';
 import type { EntityStore, StoreSession } from '../../src/durable/store/entity-store.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../src/system/clock.ts';
+import { listByFind } from '../durable/store/list.ts';
 import { describeUnless } from './describe-unless.ts';
 
 const problem = await openDatabase(':memory:').then(
@@ -50,7 +51,7 @@ export async function ownerOf(store: EntityStore, clock = systemClock): Promise<
 /** The keys of all orders in the store. */
 export async function keysIn(store: EntityStore): Promise<readonly string[]> {
   const session = await store.open('shop', systemClock);
-  const rows = await session.list({ kind: 'orders', limit: 999 });
+  const rows = await listByFind(session, { kind: 'orders', limit: 999 });
   await session.close();
   return rows.map(({ key }) => key);
 }

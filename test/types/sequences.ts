@@ -2,7 +2,6 @@
  * The types that the compiler infers for sequences. The mistakes that it must refuse are in
  * `test/manual/programs/sequence-errors.test.ts`.
  */
-// biome-ignore-all lint/style/noNonNullAssertion: the method `ifFailed` is optional
 
 import { defineKind } from 'chartmesh/durable';
 import { ifFailed, type Outcome, type Sequence, type StepArgs, sequence } from 'chartmesh/machine';
@@ -57,16 +56,9 @@ await testEntities({ kinds, steps: { run: () => 'one' } });
 
 const mailKind = job<{ to: string }>('mails');
 const exporting = sequence<{ user: string }>().step('rows', () => 3);
-exporting.ifFailed!(mailKind, (data, failure) => {
-  true satisfies Same<typeof data.rows, number | undefined>;
-  true satisfies Same<typeof failure.step, string>;
-  return { input: { to: data.user } };
-}).done(({ rows }) => rows + 1);
-// @ts-expect-error: a mail needs `to`
-exporting.ifFailed!(mailKind, () => ({ input: {} }));
-
 ifFailed(exporting, mailKind, (data, { step }) => {
   true satisfies Same<typeof data.rows, number | undefined>;
+  true satisfies Same<typeof step, string>;
   return { key: step, ifExists: 'keep', input: { to: data.user } };
 }).done(({ rows }) => rows + 1);
 // @ts-expect-error: a mail needs `to`
@@ -81,18 +73,8 @@ function finish<I, R, A extends ProvidedActor, D extends string, L>(
 const counted = finish(sequence<{ id: string }>().step('rows', () => 3));
 true satisfies Same<OutputFrom<typeof counted>, Outcome<{ id: string; rows: number }>>;
 
-// An object that a program has written itself is a `Sequence` without `ifFailed`.
-const empty = sequence<{ id: string }>();
-const { step, invoke, each, start, sleep, endUnless, done } = empty;
-({ step, invoke, each, start, sleep, endUnless, done }) satisfies Sequence<
-  { id: string },
-  unknown,
-  never,
-  never,
-  never
->;
-
 // A sequence that depends on a condition is a union of builders, which can still be continued.
+const empty = sequence<{ id: string }>();
 declare const shouldWait: boolean;
 const first = empty.step('rows', () => 3);
 (shouldWait ? first.sleep('grace', 5) : first).step('mail', ({ input }) => input.rows).done();

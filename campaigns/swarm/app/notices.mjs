@@ -2,10 +2,10 @@
 import { idOf } from '../plan/jobs.mjs';
 
 /** With `once`, all failures of a run share one key. */
-export function withNotice({ kind }, built) {
+export function withNotice({ kind, world }, built) {
   const { ifFailed } = kind.options;
   if (!ifFailed) return built;
-  return built.ifFailed('notices', (data, { step }) => {
+  return world.chartmesh.ifFailed(built, 'notices', (data, { step }) => {
     const id = idOf(kind.name, data);
     const fixed = ifFailed === 'once' && { key: encodeURIComponent(id), ifExists: 'keep' };
     return { input: { id, step }, ...fixed };

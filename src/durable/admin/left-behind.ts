@@ -16,10 +16,11 @@ export async function hasLeftEntities(
   clock: Clock,
 ): Promise<boolean> {
   const { own, ofCluster } = stores;
+  if (ofCluster === null) return false;
   // Two store objects may point to the same database tables, so compare their addresses.
-  const [here, there] = [own.addressOf?.(cluster), ofCluster?.addressOf?.(cluster)];
+  const [here, there] = [own.addressOf(cluster), ofCluster.addressOf(cluster)];
   if (!here || !there || isDeepStrictEqual(here, there)) return false;
-  for await (const page of ofCluster?.records?.(cluster, kind, clock) ?? []) {
+  for await (const page of ofCluster.records(cluster, kind, clock)) {
     if (page.length > 0) return true;
   }
   return false;

@@ -2,7 +2,6 @@
  * Cancels the job of a debounced key if it is halted. A halted job neither notifies its parent nor
  * reads its inbox, so the key sends the command of `retry(key, { event })`. The job's node applies
  * that command only to a halted job, and refuses it if an `atMostOnce` step has an unknown outcome.
- * Nodes of releases without `debounced` do the same, so they may run the jobs.
  */
 import { fromPromise } from 'xstate';
 import { DebounceBlockedError, JobSupersededError } from '../../errors/debounce.ts';

@@ -108,8 +108,6 @@ export class RecordForm {
    * The codec for values that contain none of the entity's own actors, such as replies to callers.
    */
   readonly outside: RecordCodec;
-  /** The number of values in the state of the record that was written last. */
-  stateValues = 0;
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
   /**
@@ -202,11 +200,7 @@ export class RecordForm {
       return items;
     };
     const parts = [
-      {
-        value: () => (deferred ? { ...state, deferred } : state),
-        limits,
-        counted: this.#counted,
-      },
+      { value: () => (deferred ? { ...state, deferred } : state), limits },
       // Effects get twice the limits: an action may hold a copy of its transition's context.
       {
         value: storedEffects,
@@ -221,10 +215,6 @@ export class RecordForm {
       this.#ended = null;
     }
   }
-
-  readonly #counted = (values: number): void => {
-    this.stateValues = values;
-  };
 
   /** Decodes a record. The entity's actors become `ActorPlaceholder`s. @throws MalformedError */
   read(bytes: Uint8Array, resolver = NO_RESOLVER): EntityRecord {

@@ -12,11 +12,6 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   readonly format: RecordFormat;
   /**
-   * The number of values in the stored state. The limit for a message between nodes is much lower
-   * than that for a record, so a state may be too large to send to a reader.
-   */
-  readonly stateValues: number;
-  /**
    * True if the record has deferred events that are waiting, or that were refused and have yet to
    * become dead letters.
    */

@@ -292,11 +292,12 @@ export class Delivery {
     parked();
     const attempt = failuresOf(waiting) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
-    const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
-    const error = new FeedError(queue, reason, { ...rest, detail });
-    // Append the row id at the end, because existing programs may match the preceding text of the
-    // message.
-    if (reason === 'unreadable') error.message += ` (row id ${waiting.id})`;
+    const limit = reason === 'timeout' ? `, ${limitMs} ms` : '';
+    const row = reason === 'unreadable' ? `, row id ${waiting.id}` : '';
+    const error = new FeedError(queue, reason, {
+      ...rest,
+      detail: `attempt ${attempt}${limit}${row}`,
+    });
     const secrets = this.#secretsOf(waiting);
     withQuotable(error, secrets);
     // Record the handler's own error, without the `FeedError` around it. The views that display it

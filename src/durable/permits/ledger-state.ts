@@ -44,13 +44,13 @@ export interface Report {
   /** The number of attempts that have started on the node so far. */
   readonly starts: number;
   readonly wants: GroupCounts;
-  /** The part of `wants` with a priority above 0, highest first. Release 0.2.0 ignores it. */
+  /** The part of `wants` with a priority above 0, highest first. */
   readonly urgent?: readonly Lane[];
-  /** The length of the node's queue, for operators. Release 0.2.0 does not write it. */
+  /** The length of the node's queue, for operators. Entries that 0.2.0 has stored lack it. */
   readonly queued?: number;
   /**
    * Set while the node allows turns: short periods in which nodes reuse their permits without
-   * writing the ledger (see `turns.ts`). Releases up to 0.5.0 never set it.
+   * writing the ledger (see `turns.ts`).
    */
   readonly takesTurns?: true;
 }

@@ -10,17 +10,6 @@ import { randomId } from '../store/entity-store.ts';
 import type { LimitRow, LimitSession } from '../store/limit-session.ts';
 import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger-state.ts';
 
-/**
- * A limit's row in the store holds the JSON of `[format, ledger]`. Release 0.2.0 reads only format
- * 1, and would drop a pause and the state of `groupRate` when it rewrites the row. So a ledger is
- * written in format 2 while it contains either.
- */
-function formatOf({ pausedUntil, groupStarts, members }: Ledger): 1 | 2 {
-  const hasGroupStarts =
-    groupStarts !== undefined || members.some((each) => each.reservedBy?.length);
-  return pausedUntil !== undefined || hasGroupStarts ? 2 : 1;
-}
-
 export interface LedgerHost {
   readonly store: LimitSession;
   readonly clock: Clock;
@@ -98,8 +87,9 @@ export class StoredLedger {
   }
 }
 
+/** A limit's row holds the JSON of `[format, ledger]`. Formats 1 and 2 have the same layout. */
 export function encodeLedger(ledger: Ledger): Uint8Array {
-  return Buffer.from(JSON.stringify([formatOf(ledger), ledger]));
+  return Buffer.from(JSON.stringify([2, ledger]));
 }
 
 export function decodeLedger(body: Uint8Array): Ledger {

@@ -9,5 +9,5 @@ export const DEBOUNCED_SUFFIX = '.debounced';
 /** Why this finished job should not run again; null unless its parent is a debounced key. */
 export function newerInputWarning({ parent }: EntityRecord): string | null {
   if (!parent?.kind.endsWith(DEBOUNCED_SUFFIX)) return null;
-  return `a newer input may have run, and this job would overwrite its result; post \`run\` again to its key in ${parent.kind} instead, or use \`retry --failed\` of release 1.2.0 or later`;
+  return `a newer input may have run, and this job would overwrite its result; post \`run\` again to its key in ${parent.kind} instead, or use \`retry --failed\``;
 }

@@ -6,8 +6,8 @@
 
 export interface HaltError {
   /**
-   * The value that was written to the column `halted`. An earlier release may change that column
-   * and keep the envelope, so `whole` is valid only while the two are equal.
+   * The value that was written to the column `halted`. An earlier release may have changed that
+   * column and kept the envelope, so `whole` is valid only while the two are equal.
    */
   readonly redacted: string;
   readonly whole: string;

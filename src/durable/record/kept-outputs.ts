@@ -1,7 +1,7 @@
 /**
  * When an entity halts, it keeps its last good record, which may show a step as running although it
  * has succeeded. The envelope holds the outputs of such steps until the resumed machine has
- * processed them. Releases up to 0.4.0 ignore the list, and drop it when they write.
+ * processed them.
  */
 
 /** One attempt of a step. */

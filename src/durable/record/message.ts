@@ -8,7 +8,7 @@ export interface EventMessage {
   /**
    * `event` delivers the event to the machine. `create` creates the entity: its event only carries
    * the `input`, and never reaches the machine. `replace` is a `create` that may replace a finished
-   * entity. It is a type of its own, so that earlier releases refuse it.
+   * entity.
    */
   readonly type: 'event' | 'create' | 'replace';
   /**

@@ -1,7 +1,7 @@
 /**
  * Notes record what has happened to an entity between two transitions: halts, and calls of `retry`
  * and `resolve`. They are not history entries of their own, so sequence numbers have no gaps, and
- * feeds and earlier releases see nothing new. They are stored with the entity's record until they
+ * feeds see nothing new. They are stored with the entity's record until they
  * are attached to its next history entry.
  */
 

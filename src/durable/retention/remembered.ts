@@ -83,6 +83,8 @@ export async function remember(
   );
   const history = await nextForHistory(row, trusted?.history, announced.historyMs, now);
 
+  // Until 1.3.0 is gone: its nodes take a row without `older` for damaged, so write even an empty
+  // list.
   const body = JSON.stringify({ entities, history, older });
   const historyMs = fullyInForce(history);
   const isStored = body === row.body && historyMs === row.historyMs;

@@ -4,11 +4,8 @@ import { ALL_LIMITS } from '../machine/limit.ts';
 import { readMessage } from '../ownership/messages.ts';
 import type { LeaseRow, ShardClaim } from '../store/entity-store.ts';
 
-/**
- * Maps each kind that a node serves to the id of the kind's store. The id is null if the node runs
- * an older release (storage format 1), which does not send store ids to its peers.
- */
-export type StoreIds = ReadonlyMap<string, string | null>;
+/** Maps each kind that a node serves to the id of the kind's store. */
+export type StoreIds = ReadonlyMap<string, string>;
 
 interface Route {
   readonly node: string;
@@ -19,7 +16,7 @@ interface Announced {
   readonly endpoint: Endpoint;
   readonly kinds: StoreIds;
   /** The limits whose permits no node may reuse (`permits/turns.ts`). */
-  readonly withoutTurns: ReadonlySet<unknown> | null;
+  readonly withoutTurns: ReadonlySet<unknown>;
 }
 
 export class Routes {
@@ -63,10 +60,8 @@ export class Routes {
   }
 
   /** The id of the store of each node that serves the kind. */
-  storesOf(kind: string): readonly (string | null)[] {
-    return [...this.#endpoints.values()].flatMap(({ kinds }) =>
-      kinds.has(kind) ? [kinds.get(kind) ?? null] : [],
-    );
+  storesOf(kind: string): readonly string[] {
+    return [...this.#endpoints.values()].flatMap(({ kinds }) => kinds.get(kind) ?? []);
   }
 
   /** Whether the last node that announced the kind served it from a store other than `storeId`. */
@@ -99,22 +94,18 @@ export class Routes {
   allowsTurns(limit: string, leases: readonly LeaseRow[], hasOnlyPerNode: boolean): boolean {
     for (const { kinds, withoutTurns } of this.#endpoints.values()) {
       if (kinds.size === 0) continue;
-      if (withoutTurns === null || withoutTurns.has(limit)) return false;
+      if (withoutTurns.has(limit)) return false;
       if (withoutTurns.has(ALL_LIMITS) && !hasOnlyPerNode) return false;
     }
     return leases.every(({ name }) => this.#endpoints.has(name));
   }
 
-  /**
-   * Records a node's announcement. `limits` names the limits whose permits must not be reused.
-   * Releases up to 0.5.0 omit it, which forbids reuse for all limits, because their `pause()` does
-   * not wait for reused permits.
-   */
+  /** Records a node's announcement. `limits` names the limits whose permits must not be reused. */
   set(endpoint: Endpoint, kinds: StoreIds, isOwn: boolean, limits?: unknown): void {
-    const withoutTurns = Array.isArray(limits) ? new Set(limits) : null;
+    const withoutTurns = new Set(Array.isArray(limits) ? limits : []);
     const { nodeId } = endpoint.association;
     this.#endpoints.set(nodeId, { endpoint, kinds, withoutTurns });
-    for (const [kind, id] of kinds) if (id !== null) this.#lastStores.set(kind, id);
+    for (const [kind, id] of kinds) this.#lastStores.set(kind, id);
     if (isOwn) this.#self = nodeId;
   }
 
@@ -209,15 +200,10 @@ export class Routes {
     return this.#routes.get(kind)?.get(shard)?.epoch ?? 0;
   }
 
-  /**
-   * Picks a node to answer a query about the kind, preferring the local node. Nodes of an older
-   * release, recognizable by their null store id, do not support queries. One of those is picked
-   * only if no other node serves the kind.
-   */
+  /** Picks a node to answer a query about the kind, preferring the local node. */
   answererOf(kind: string, chance: number): string | undefined {
-    const able = this.nodes.filter((node) => this.#endpoints.get(node)?.kinds.get(kind));
-    if (able.length === 0) return this.guess(kind, chance);
-    return able.find((node) => node === this.#self) ?? able[Math.floor(chance * able.length)];
+    const isOwn = this.#self !== undefined && this.#endpoints.get(this.#self)?.kinds.has(kind);
+    return isOwn ? this.#self : this.guess(kind, chance);
   }
 
   /** Picks any node that serves the kind. `chance` is a random number in [0, 1). */

@@ -1,17 +1,15 @@
 /** Warns before the state of an entity outgrows the messages in which its readers get it. */
 import { largestPartOf } from '../../codec/size-fault.ts';
 import { preview } from '../../errors.ts';
-import { FIXED } from '../../limits.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 
 /**
- * The warning comes when a state reaches this fraction of a message's limits, which leaves time to
+ * The warning comes when a state reaches this fraction of a message's size limit, which leaves time to
  * change the machine.
  */
 const WARNING_SHARE = 0.5;
-const OF_OLD_NODES = 'to a node of release 1.1.0 or earlier';
 
 export class LargeStates {
   readonly #form: RecordForm;
@@ -28,35 +26,25 @@ export class LargeStates {
   /** Called after each write. Warns once for each kind. */
   check(kind: string, stored: StoredEntity): void {
     const bytes = stored.row?.body?.length ?? 0;
-    const inBytes = bytes > this.#maxMessageBytes * WARNING_SHARE;
-    // Cap the count at the row's size, since each value takes at least one byte. `stateValues` may
-    // come from a larger write that has failed, which must not cause a warning.
-    const values = Math.min(stored.stateValues, bytes);
-    if (!inBytes && values <= FIXED.maxPayloadValues * WARNING_SHARE) return;
+    if (bytes <= this.#maxMessageBytes * WARNING_SHARE) return;
     if (this.#warnedKinds.has(kind)) return;
     this.#warnedKinds.add(kind);
-    const [size, limit] = inBytes
-      ? [kB(bytes), `limits.maxMessageBytes (${kB(this.#maxMessageBytes)})`]
-      : [
-          valuesText(values),
-          `the ${valuesText(FIXED.maxPayloadValues)} of a message ${OF_OLD_NODES}`,
-        ];
+    const limit = `limits.maxMessageBytes (${kB(this.#maxMessageBytes)})`;
     const message =
-      `The entity ${preview(stored.id)} stores ${size}${this.#largestField(stored, inBytes)}. ` +
+      `The entity ${preview(stored.id)} stores ${kB(bytes)}${this.#largestField(stored)}. ` +
       `Each write stores all of it, and snapshot() and pages fail once its state exceeds ${limit}. ` +
       'Keep data that grows in a table of your own, as docs/recipes/agent.md does with the messages of a chat. ' +
       `Further entities of ${preview(kind)} are not reported`;
     this.#warn({ code: 'CHARTMESH_LARGE_STATE', message });
   }
 
-  #largestField(stored: StoredEntity, inBytes: boolean): string {
+  #largestField(stored: StoredEntity): string {
     try {
       const { envelope } = stored;
       if (envelope === null) return '';
       const { root, ...rest } = this.#form.read(envelope.record);
-      const { path, size } = largestPartOf({ ...rest, ...root }, inBytes);
-      const share = inBytes ? kB(size) : valuesText(size);
-      return path === '' ? '' : `, of which about ${share} are in ${preview(path)}`;
+      const { path, size } = largestPartOf({ ...rest, ...root }, true);
+      return path === '' ? '' : `, of which about ${kB(size)} are in ${preview(path)}`;
     } catch {
       // The record is unreadable, which its entity reports itself.
       return '';
@@ -66,8 +54,4 @@ export class LargeStates {
 
 function kB(bytes: number): string {
   return `${Math.round(bytes / 1_000).toLocaleString('en-US')} kB`;
-}
-
-function valuesText(values: number): string {
-  return `${values.toLocaleString('en-US')} values`;
 }

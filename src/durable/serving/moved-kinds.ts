@@ -8,6 +8,7 @@ import type { EntityMesh } from '../routing/entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { hasMoveMarks, movedError } from '../store/move-marks.ts';
+import { openSession } from '../store/wrappers.ts';
 import { FormerStore, type FormerStoreHost } from './former-store.ts';
 
 export interface MovedKindsHost extends Pick<FormerStoreHost, 'homeOf'> {
@@ -39,7 +40,7 @@ export class MovedKinds {
       open: async () => {
         const store = host.clusterStore();
         if (store === null) throw new StoreError('cluster', 'closed', 'undone');
-        return store.open(clusterName, ports.clock, { environment: environment ?? null });
+        return openSession(store, clusterName, ports.clock, { environment: environment ?? null });
       },
       arrived: (kind) => {
         const mesh = host.mesh();
@@ -69,7 +70,7 @@ export class MovedKinds {
     // A post to the cluster's store needs no check, because it is forwarded if the kind has moved.
     if (store === this.#host.clusterStore() || store.name === 'memory') return null;
     const home = this.#host.homeOf(kind);
-    if (home && home.id === store.addressOf?.(this.#cluster)?.id) return null;
+    if (home && home.id === store.addressOf(this.#cluster)?.id) return null;
     const running = this.#checks.get(kind);
     if (running?.store === store) return running.done;
     const done: Promise<void> = this.#check(kind, store, open).finally(() => {
@@ -94,7 +95,7 @@ export class MovedKinds {
    */
   async admit(kind: string, store: EntityStore, session: StoreSession): Promise<void> {
     if (store === this.#host.clusterStore() || !this.#isApart(session)) return;
-    const address = store.addressOf?.(this.#cluster);
+    const address = store.addressOf(this.#cluster);
     const label =
       address?.store === 'postgres'
         ? `the schema ${preview(address.schema)} of the database ${preview(address.database)}`
@@ -115,7 +116,7 @@ export class MovedKinds {
   /**
    * Handles the request of a process that has posted to a store from which the kind has moved, by
    * forwarding those posts. Returns null for any other request. The request is the query `address`
-   * with the argument `forwardFrom`, which releases before 0.4.0 ignore.
+   * with the argument `forwardFrom`.
    */
   answer(kind: string, request: EntityRequest): Promise<EntityAnswer> | null {
     if (request.type !== 'query' || request.name !== 'address') return null;
@@ -151,6 +152,6 @@ export class MovedKinds {
   #isApart(session: StoreSession): boolean {
     const store = this.#host.clusterStore();
     if (store === null || store.name === 'memory' || !hasMoveMarks(session)) return false;
-    return store.addressOf?.(this.#cluster)?.id !== session.id;
+    return store.addressOf(this.#cluster)?.id !== session.id;
   }
 }

@@ -30,7 +30,7 @@ import { StoreRequests } from './store-requests.ts';
 const POLL_MS = 20;
 /**
  * How long `start` waits for a node with a higher machine version to get the kind's shards from
- * older nodes. Shards with running attempts may take longer.
+ * nodes with a lower one. Shards with running attempts may take longer.
  */
 const TAKE_OVER_MS = 5_000;
 

@@ -1,13 +1,5 @@
-import type {
-  EntityQuery,
-  EntityRow,
-  ReadRequest,
-  ReadResult,
-  StoreSession,
-  WriteRequest,
-} from './entity-store.ts';
+import type { ReadRequest, ReadResult, StoreSession, WriteRequest } from './entity-store.ts';
 import type { FeedTransaction } from './feed-session.ts';
-import { listByFind } from './list.ts';
 import {
   type Call,
   methodsFor,
@@ -16,7 +8,7 @@ import {
   type OperationName,
 } from './operations.ts';
 
-const HANDWRITTEN = ['read', 'write', 'list'] as const;
+const HANDWRITTEN = ['read', 'write'] as const;
 
 /** The names of the `CheckedSession` methods that are generated from `OPERATIONS`. */
 export type Generated = Exclude<OperationName, (typeof HANDWRITTEN)[number]>;
@@ -56,10 +48,6 @@ export abstract class CheckedSession implements StoreSession {
   abstract write(request: WriteRequest): Promise<boolean>;
   abstract beginFeed(queue: string, limitMs: number): Promise<FeedTransaction>;
   abstract close(): Promise<void>;
-
-  list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    return listByFind(this, query);
-  }
 
   async #checkAndExecute<Name extends Generated>(call: Call<Name>): Promise<unknown> {
     OPERATIONS[call.name].check?.(call.args, this.#store);

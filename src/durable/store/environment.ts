@@ -2,7 +2,7 @@
  * Stores the name of the environment that a cluster's data belongs to. This keeps staging nodes,
  * for example, from running on a copy of production. The name is stored in a row of
  * `chartmesh_history` whose column `kind` is `/`, a value that no entity type can have. So it needs
- * no new table, every backup includes it, and earlier releases ignore it.
+ * no new table, and every backup includes it.
  */
 import { StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';

@@ -39,8 +39,7 @@ export interface MoveMark {
 }
 
 /**
- * A store session that can read move marks. The memory store has no marks, and an application's
- * wrapper around a store might not forward this method.
+ * A store session that can read move marks. The memory store has no marks.
  */
 export interface MoveSession {
   /** The marks of the cluster, by kind. */

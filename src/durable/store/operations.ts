@@ -4,12 +4,12 @@ import {
   bytesOfMessage,
   checkBatch,
   checkDue,
+  checkFilter,
   checkKind,
   checkLease,
   checkName,
   checkPositions,
   checkPosted,
-  checkQuery,
   checkSearch,
   checkWaiting,
   timeoutForSizeMs,
@@ -43,11 +43,6 @@ interface Declaration<Args> {
 
 const kindFirst = ([kind]: readonly [string, ...unknown[]]) => checkKind(kind);
 const kindInQuery = ([{ kind }]: readonly [{ readonly kind: string }]) => checkKind(kind);
-/**
- * Validates the kind and key of a filter. Unlike `checkKind`, it accepts names of any length: a
- * name that is too long simply matches nothing.
- */
-const checkFilter = (kind: string, key = '') => checkQuery({ kind, limit: 0, text: key });
 
 function batchTimeoutMs({ rows }: RelayBatch): number {
   const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
@@ -114,7 +109,6 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
 
   // History and feeds
   history: { access: 'read', monitoring: 'metrics', check: ([query]) => checkName(query) },
-  keepHistory: { access: 'write', monitoring: 'health', check: kindFirst },
   feedLag: { access: 'read', monitoring: 'metrics' },
   firstSteps: { access: 'read', monitoring: 'metrics' },
   endFeed: {
@@ -125,8 +119,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   backfill: { access: 'write', monitoring: 'metrics', check: kindInQuery },
   dropSteps: { access: 'write', monitoring: 'metrics', check: kindFirst },
 
-  // Lists of entities. `list` needs no `check`, because it calls `find`, which has one.
-  list: { access: 'read', monitoring: 'metrics' },
+  // Lists of entities
   find: { access: 'read', monitoring: 'metrics', check: ([search]) => checkSearch(search) },
   scanShapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
   shapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
@@ -152,7 +145,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   stays: {
     access: 'read',
     monitoring: 'metrics',
-    check: ([query]) => checkQuery({ ...query, limit: 0 }),
+    check: ([{ kind, states }]) => checkFilter(kind, '', states),
   },
   versions: { access: 'read', monitoring: 'metrics', check: kindInQuery },
 };

@@ -1,7 +1,7 @@
 /**
  * The store operations for each kind's retention settings: how long its finished entities and its
- * history are kept. The settings are a row of `chartmesh_history` whose `kind` is `/`, which
- * earlier releases ignore. That row's column `at` holds its compare-and-swap tag.
+ * history are kept. The settings are a row of `chartmesh_history` whose `kind` is `/`. That row's
+ * column `at` holds its compare-and-swap tag.
  */
 import type { Served } from './served.ts';
 
@@ -14,7 +14,7 @@ export interface RetentionRow {
   /** JSON, or null if the kind has no row. */
   readonly body: string | null;
   /**
-   * How long `clean` keeps the kind's history, in ms. All releases obey this value. Null if none is
+   * How long `clean` keeps the kind's history, in ms. Null if none is
    * set.
    */
   readonly historyMs: number | null;
@@ -53,8 +53,8 @@ export interface RetentionSession {
   readRetention(kinds: readonly string[]): Promise<StoredRetentions>;
   /**
    * Replaces the kind's row if it still has the tag `was`, and returns whether it did. Unless
-   * `historyMs` is null, the same transaction also sets the history's retention, as `keepHistory`
-   * would.
+   * `historyMs` is null, the same transaction also sets the retention that `clean` applies
+   * to the history, even while no node serves the kind.
    */
   swapRetention(swap: RetentionSwap): Promise<boolean>;
 }

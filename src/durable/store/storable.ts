@@ -7,7 +7,6 @@ import { DURABLE } from '../../limits/durable.ts';
 import type {
   DueEntity,
   EntityName,
-  EntityQuery,
   InboxPosition,
   InboxRow,
   ReadRequest,
@@ -90,13 +89,16 @@ export function checkRead(request: ReadRequest): void {
   for (const id of request.once ?? []) checkString('id of once', id, maxIdBytes);
 }
 
-/** Checks the strings in a query for entities. @throws UnstorableTextError */
-export function checkQuery(query: EntityQuery): void {
-  const { kind, states = [], except = [], text = '', after } = query;
+/**
+ * Checks the strings in a filter for entities. Unlike `checkKind`, it accepts names of any length: a
+ * name that is too long simply matches nothing.
+ *
+ * @throws UnstorableTextError
+ */
+export function checkFilter(kind: string, key = '', states: readonly string[] = []): void {
   checkString('kind', kind);
-  for (const state of [...states, ...except]) checkString('state', state);
-  checkString('key', text);
-  checkString('key', after?.key ?? '');
+  for (const state of states) checkString('state', state);
+  checkString('key', key);
 }
 
 /** Checks the strings in a search. @throws UnstorableTextError */

@@ -14,10 +14,10 @@ const PLAUSIBLE_MS = 60_000;
  */
 export async function shortRetentionOf(
   { forgetAfterMs, keepAwake }: EntityKind,
-  readRow: () => Promise<string | null> | undefined,
+  readRow: () => Promise<string | null>,
 ): Promise<((key: string, envelope: Envelope) => readonly Placed[]) | null> {
   if (forgetAfterMs === null || forgetAfterMs >= PLAUSIBLE_MS) return null;
-  const remembered = schedulesIn((await readRow()) ?? null)?.entities;
+  const remembered = schedulesIn(await readRow())?.entities;
   const formerMs = remembered && (remembered.shortening?.agreedMs ?? fullyInForce(remembered));
   if ((formerMs ?? Infinity) <= forgetAfterMs) return null;
   const problem = `will be deleted, because forgetAfterMs is shortened to ${forgetAfterMs} ms`;

@@ -10,6 +10,9 @@ export function observedStore(
     name: store.name,
     simulation: store.simulation,
     addressOf: (cluster) => store.addressOf(cluster),
+    records: (...args) => store.records(...args),
+    clustersWith: (kind) => store.clustersWith(kind),
+    retentionOf: (cluster, kind) => store.retentionOf(cluster, kind),
     open: async (cluster, clock) => {
       const session = await store.open(cluster, clock);
       opened(session);

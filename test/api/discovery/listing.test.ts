@@ -2,8 +2,8 @@ import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { joinAsGuest } from '../../../src/api/guest.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
-import type { EntityStore } from '../../../src/durable/store/entity-store.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
+import type { ClusterStore } from '../../../src/ports.ts';
 import { A, B, C, PACE } from '../virtual-nodes.ts';
 import { all, counters, D, lab, OTHER_SECRET, peers, reasons, SECRET } from './listing.fixtures.ts';
 
@@ -210,7 +210,7 @@ describe('while the store that is used for discovery is unavailable', () => {
 
   test('start rejects when the store only lets the node read', async () => {
     const { store, start } = lab();
-    const readOnly: EntityStore = {
+    const readOnly: ClusterStore = {
       name: 'memory',
       open: async (cluster, clock) =>
         Object.assign(await store.open(cluster, clock), {

@@ -1,4 +1,4 @@
-/** Creations whose input has more values than a node of release 1.2.0 reads from its inbox. */
+/** Creations whose input has more values than a posted event may have. */
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
@@ -21,20 +21,17 @@ test('a creation with over 65,000 values runs from the inbox', async () => {
   expect((await site.snapshot(imports, 'i')).output).toEqual({ outcome: 'done', value: 70_000 });
 });
 
-test('`wait: false` refuses such an input and names the awaited `create`, which accepts it', async () => {
+test.for([true, false])('`create` accepts such an input with `wait: %s`', async (wait) => {
   const site = await KindNode.start([imports]);
-  const advice = expect.stringContaining('Await `create` without `wait: false`');
-  expect(await site.create(imports, 'i', { rows }, { wait: false })).toMatchObject({
-    code: 'NOT_SERIALIZABLE',
-    reason: 'holds more than 65000 values',
-    hint: advice,
-  });
-  await site.create(imports, 'i', { rows });
+  await site.create(imports, 'i', { rows }, { wait });
   expect((await site.snapshot(imports, 'i')).output).toEqual({ outcome: 'done', value: 70_000 });
-  const otherFaults = [
+});
+
+test('a posted event with so many values is refused, and so is an input with a function', async () => {
+  const site = await KindNode.start([imports]);
+  const faults = [
     await site.create(imports, 'f', { rows: () => {} }, { wait: false }),
     await site.run(site.of(imports).get('i').post({ type: 'add', rows })),
   ];
-  const usual = { hint: expect.stringContaining('Send JSON data') };
-  expect(otherFaults).toMatchObject([usual, usual]);
+  expect(faults).toMatchObject([{ code: 'NOT_SERIALIZABLE' }, { code: 'NOT_SERIALIZABLE' }]);
 });

@@ -41,7 +41,7 @@ test('a record above half of `maxMessageBytes` is reported once for each kind', 
   ]);
 });
 
-test('a state with over half of the 65,000 values of a message is reported', async () => {
+test('a state with over 65,000 values causes no warning, and can be read', async () => {
   const sim = createSimulation({ nodes: 1 });
   onTestFinished(() => sim.dispose());
   sim.start();
@@ -56,7 +56,7 @@ test('a state with over half of the 65,000 values of a message is reported', asy
     on: {
       add: {
         actions: assign({
-          readings: ({ context }) => context.readings.concat(Array(16_500).fill(1)),
+          readings: ({ context }) => context.readings.concat(Array(66_000).fill(1)),
         }),
       },
     },
@@ -65,15 +65,5 @@ test('a state with over half of the 65,000 values of a message is reported', asy
   const meter = entities(cluster, kind).get('m-1');
   await sim.settle(meter.ask({ type: 'add' }));
   expect(warnings).toEqual([]);
-  await sim.settle(meter.ask({ type: 'add' }));
-  expect(warnings).toEqual([
-    expect.stringMatching(
-      /stores 33,0\d\d values, of which about 33,001 values are in "context.readings"\..*the 65,000 values of a message/,
-    ),
-  ]);
-  await sim.settle(meter.ask({ type: 'add' }));
-  expect((await sim.settle(meter.snapshot()))?.context.readings).toHaveLength(49_500);
-  await sim.settle(meter.ask({ type: 'add' }));
-  // Only a node of an earlier release cannot read the state any more.
   expect((await sim.settle(meter.snapshot()))?.context.readings).toHaveLength(66_000);
 });

@@ -15,6 +15,7 @@ import { askEntity, reply, step } from '../../../src/machine.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { recordOf } from '../../../src/testing/explore/core/decode.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
+import { wrapped } from '../store/changes.ts';
 import { fail } from './entity-nodes.ts';
 
 const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
@@ -111,9 +112,7 @@ async function start(first: Options = { maxDeferred: 1_000 }, seed = 1) {
         };
         return session;
       };
-      // The wrapper forwards only `open`, like store wrappers that were written for the first
-      // release.
-      entities(cluster, deskKind(clock, options), { store: { name: 'memory', open } });
+      entities(cluster, deskKind(clock, options), { store: wrapped(sim.store, { open }) });
     },
   });
   onTestFinished(() => sim.dispose());

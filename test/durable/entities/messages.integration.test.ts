@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { entities } from '../../../src/durable/index.ts';
+import { listByFind } from '../store/list.ts';
 import { type Reader, readerMachine, writerMachine } from './messages.fixtures.ts';
 import { Service } from './service.ts';
 
@@ -27,7 +28,7 @@ async function begin({ isJammed }: Reader = { isJammed: () => false }) {
     rowOf: async (kind: string, key: string) => {
       const name = { kind, key, shard: shardOf(key), life: 0 };
       const { body } = await simulation.settle(session.read({ ...name, was: null }));
-      const rows = await simulation.settle(session.list({ kind, limit: 10 }));
+      const rows = await simulation.settle(listByFind(session, { kind, limit: 10 }));
       return { due: rows.find((row) => row.key === key)?.due, bytes: body?.length ?? 0 };
     },
   };

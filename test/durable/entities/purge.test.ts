@@ -1,4 +1,4 @@
-/** `forget` with `purge`, and options that a call ignores. */
+/** `forget` with `purge`, and unknown options of `send` and `forget`. */
 import { expect, test } from 'vitest';
 import { EntityNodes, list } from './entity-nodes.ts';
 import { haltedWith } from './purge.fixtures.ts';
@@ -19,21 +19,28 @@ test('an entity whose request is purged gets an error', async () => {
   expect(await site.context('askers', 'x')).toEqual({ error: ['forgotten', 'no'] });
 });
 
-test('an option that `send` or `forget` ignores is reported once', async () => {
+test('`send` with an unknown option becomes a dead letter, and does not run', async () => {
   const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }]);
-  const warnings: string[] = [];
-  site.sim.node('n1').cluster.events$.subscribe((event) => {
-    if (event.type === 'warning') warnings.push(`${event.code}: ${event.message}`);
-  });
-  for (const n of [1, 2]) {
-    const options = { once: `add-${n}`, tx: {}, by: undefined };
-    site.get('lists', 'a').send({ type: 'add', n }, options);
-  }
-  await site.outcome(site.of('lists').forget('b', { purg: true } as never));
-  expect(warnings).toEqual([
-    'CHARTMESH_IGNORED_OPTION: send() ignores the option "tx"; the event runs even if the transaction is rolled back: use post() instead',
-    'CHARTMESH_IGNORED_OPTION: forget() ignores the option "purg"; did you mean "purge"?',
-  ]);
+  const errors: unknown[] = [];
+  site.sim.node('n1').cluster.actors.deadLetters$.subscribe(({ error }) => errors.push(error));
+  const options = [{ tx: {} }, { onse: 'a' }, { once: 'a', by: undefined }, 3];
+  for (const [n, each] of options.entries())
+    site.get('lists', 'a').send({ type: 'add', n }, each as never);
   await site.sim.advance(1_000);
-  expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2] });
+  expect(errors).toMatchObject([
+    { message: expect.stringContaining('could not undo the event, so use post() instead') },
+    { message: expect.stringContaining('did you mean "once"?') },
+  ]);
+  expect(await site.context('lists', 'a')).toEqual({ seen: [2, 3] });
+});
+
+test('`forget` refuses an unknown option, but not the index that `map` passes', async () => {
+  const site = await haltedWith(0);
+  const { forget } = site.of('lists');
+  const exists = async () =>
+    (await site.sim.settle(site.get('lists', 'a').snapshot())) !== undefined;
+  await expect(forget('a', { purg: true } as never)).rejects.toThrow('did you mean "purge"?');
+  expect(await exists()).toBe(true);
+  await site.sim.settle(Promise.all(['b', 'a'].map(forget)));
+  expect(await exists()).toBe(false);
 });

@@ -13,6 +13,7 @@ import {
 import { StoreError } from '../../../src/errors/stores.ts';
 import { limit, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
+import { wrapped } from '../store/changes.ts';
 
 /** n1 is the API process. The worker n2 has not started yet. */
 async function apiAlone(storeOf = (own: EntityStore) => own) {
@@ -128,11 +129,11 @@ test('the store that a worker announces takes precedence over the `store` option
 test('a count retries a failing store until its timeout or its signal', async () => {
   const cause = new StoreError('memory', 'overloaded', 'undone');
   let isDown = true;
-  const { sim, mails, outcome } = await apiAlone((own) => ({
-    ...own,
-    name: own.name,
-    open: (...call) => (isDown ? Promise.reject(cause) : own.open(...call)),
-  }));
+  const { sim, mails, outcome } = await apiAlone((own) =>
+    wrapped(own, {
+      open: (...call) => (isDown ? Promise.reject(cause) : own.open(...call)),
+    }),
+  );
   expect(await outcome(mails.count({}, { timeoutMs: 500 }))).toMatchObject({
     reason: 'timeout',
     cause,

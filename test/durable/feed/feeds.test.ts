@@ -73,7 +73,7 @@ test('transitions written by a later release block their entity, and are reporte
   await sim.advance(5_700);
   expect(told()[0]).toBe('tills/x unreadable');
   expect(error()).toMatchObject({
-    message: expect.stringMatching(/cannot be read \(attempt \d+\): .+ \(row id 1\)$/),
+    message: expect.stringMatching(/cannot be read \(attempt \d+, row id 1\): .+/),
     hint: expect.stringContaining('the handler then never gets it'),
   });
   expect(await lag()).toMatchObject([{ waiting: 1, heldUp: 1 }]);

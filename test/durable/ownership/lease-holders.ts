@@ -287,7 +287,6 @@ export class LeaseHolders {
       shapes: (kind) => session.shapes(kind),
       noteShapes: (...args) => session.noteShapes(...args),
       history: (query) => session.history(query),
-      keepHistory: (...args) => session.keepHistory(...args),
       join: (...args) => call('join', () => session.join(...args)),
       renew: async (life) => {
         const sentMs = node.clock.now() - node.keys.pausedMs;
@@ -325,7 +324,6 @@ export class LeaseHolders {
       read: (request) => call('read', () => session.read(request)),
       write: (request) => call('write', () => session.write(request)),
       due: (...args) => call('due', () => session.due(...args)),
-      list: (query) => call('find', () => session.list(query)),
       states: (kind) => call('states', () => session.states(kind)),
       count: (kind) => call('count', () => session.count(kind)),
       clean: (now) => call('clean', () => session.clean(now)),

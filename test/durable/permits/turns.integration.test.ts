@@ -2,7 +2,6 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { setup } from 'xstate';
 import { limits } from '../../../src/durable/index.ts';
 import { StorePermits } from '../../../src/durable/permits/store-permits.ts';
-import { EntityMesh } from '../../../src/durable/routing/entity-mesh.ts';
 import { limit, type StepOptions, step } from '../../../src/machine.ts';
 import { keysOf, startProvider, tenantOf } from './provider.ts';
 
@@ -75,19 +74,6 @@ describe('short jobs under a limit', () => {
       expect(await writesOf(() => ({ limit: api }), { others })).toBeGreaterThanOrEqual(60);
     },
   );
-
-  test('need a ledger write for each job if an idle node announces itself in the format of release 0.5.0', async () => {
-    const others = (node: string) => (node === 'n2' ? otherKind({}) : []);
-    const writes = () => writesOf(() => ({ limit: api }), { nodes: 2, workers: ['n1'], others });
-    expect(await writes()).toBeLessThan(10);
-    const { announce } = EntityMesh.prototype;
-    const old = vi.spyOn(EntityMesh.prototype, 'announce');
-    old.mockImplementation(function (this: EntityMesh, served, withoutTurns) {
-      Reflect.apply(announce, this, served.has('others') ? [served] : [served, withoutTurns]);
-    });
-    onTestFinished(() => old.mockRestore());
-    expect(await writes()).toBeGreaterThanOrEqual(60);
-  });
 
   test('respect a rate, although a reused permit would allow more of them', async () => {
     const rated = limit('api', { concurrency: 1, rate: { count: 2, perMs: 1_000 } });

@@ -137,7 +137,17 @@ export class RetentionNodes {
     for (const lease of tables.renew(life).lives) tables.end(lease.life, null);
     tables.join(life, 'older', [served], 256);
     tables.claim(life, tables.shards());
-    if (history) tables.keepHistory('orders', Math.min(history.keepMs, 36_525 * DAY_MS));
+    if (history) {
+      // That release sets the retention of the history, but notes nothing in the kind's row.
+      const [row] = tables.readRetention(['orders']).rows;
+      const historyMs = Math.min(history.keepMs, 36_525 * DAY_MS);
+      tables.swapRetention({
+        kind: 'orders',
+        was: row?.tag ?? 0,
+        body: row?.body ?? '',
+        historyMs,
+      });
+    }
     tables.end(life, null);
   }
 

@@ -4,6 +4,7 @@ import { enqueueActions, setup } from 'xstate';
 import { defineKind, type EntityStore, entities } from '../../../src/durable/index.ts';
 import { entity, runEntity, startEntity, step } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
+import { wrapped } from '../store/changes.ts';
 
 const BURST = 1_500;
 const keys = Array.from({ length: BURST }, (_, n) => `job${n}`);
@@ -68,11 +69,11 @@ async function world(writeMs = 20) {
     };
     return session;
   };
-  const store = { name: 'memory', open };
   const sim = createSimulation({
     seed: 1,
     nodes: 2,
     onStart: ({ cluster, name }) => {
+      const store: EntityStore = wrapped<EntityStore>(sim.store, { open });
       if (name === 'n1') for (const kind of [tasks, parents]) entities(cluster, kind, { store });
     },
   });

@@ -3,6 +3,7 @@ import { assign, createMachine, fromPromise } from 'xstate';
 import { defineKind, type EntityStore, entities } from '../../../src/durable/index.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
 import { KindNode } from '../entities/kind-node.ts';
+import { wrapped } from '../store/changes.ts';
 
 test.for([
   [1, 32],
@@ -65,7 +66,9 @@ test('entities whose reads keep failing do not block the load window', async () 
     return session;
   };
   const { sim } = site;
-  const served = entities(sim.node('n1').cluster, jobs, { store: { name: 'memory', open } });
+  const served = entities(sim.node('n1').cluster, jobs, {
+    store: wrapped<EntityStore>(sim.store, { open }),
+  });
   const post = (key: string) => served.get(key).post({ type: 'ping', key });
   await sim.settle(Promise.all(Array.from({ length: 50 }, (_, n) => post(`${n}`))));
   await sim.advance(500);

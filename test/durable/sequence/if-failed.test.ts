@@ -1,4 +1,3 @@
-// biome-ignore-all lint/style/noNonNullAssertion: the method `ifFailed` is optional
 /** `ifFailed` starts one job for each failure of a sequence. */
 import { expect, test } from 'vitest';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
@@ -152,9 +151,9 @@ test('a deploy adds `ifFailed` to a running job without a migration', async () =
 
 test('`ifFailed` covers later parts, and each call of it starts its own job', async () => {
   const exports = new Exports();
-  const first = sequence().ifFailed!(exports.noticeKind, () => ({ input: { to: 'user' } }));
+  const first = ifFailed(sequence(), exports.noticeKind, () => ({ input: { to: 'user' } }));
   const skipping = first.step('skipped', () => 1);
-  const second = skipping.ifFailed!('notices', () => [{ input: { to: 'support' } }]);
+  const second = ifFailed(skipping, 'notices', () => [{ input: { to: 'support' } }]);
   const parts = second.step('pack', () => Promise.reject(new Error('disk full')), ALWAYS);
   await exports.start(exports.kindOf(parts));
   expect(exports.notices.map(({ to }) => to).sort()).toEqual(['support', 'user']);
@@ -171,14 +170,10 @@ test('`reopen` requires the operator to accept that the `ifFailed` job may start
   expect(exports.notices).toHaveLength(2);
 });
 
-test('invalid arguments of `ifFailed` are refused when the sequence is defined', () => {
+test('`ifFailed` without a kind is refused when the sequence is defined', () => {
   const parts = new Exports().parts();
-  // @ts-expect-error: the kind is missing
-  expect(() => parts.ifFailed!(() => ({ input: {} }))).toThrow(
-    "sequence: 'ifFailed' takes a function, got undefined: the arguments are ifFailed(kind,",
-  );
   // @ts-expect-error: as after a circular import
-  expect(() => parts.ifFailed!(undefined, () => ({ input: {} })).done()).toThrow('kind');
+  expect(() => ifFailed(parts, undefined, () => ({ input: {} })).done()).toThrow('kind');
 });
 
 test('the function `ifFailed` refuses a finished machine and a missing function, and shows its arguments', () => {

@@ -20,8 +20,10 @@ import type { DeadLetterFilter } from '../../../src/durable/store/letters.ts';
 import { DURABLE } from '../../../src/limits/durable.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { systemRandom } from '../../../src/system/random.ts';
+import { keepHistory } from './changes.ts';
 import { feedContract } from './feed-contract.ts';
 import { limitContract } from './limit-contract.ts';
+import { listByFind } from './list.ts';
 import { searchContract } from './search-contract.ts';
 
 const HOUR_MS = 3_600_000;
@@ -453,7 +455,7 @@ export function storeContract(
       expect(await on.write(first)).toBe(false);
       const forgotten = await on.read(load(life, 'a'));
       expect([forgotten.tag, forgotten.body]).toEqual([forget.tag, null]);
-      expect(await on.list({ kind: KIND, limit: 9 })).toEqual([]);
+      expect(await listByFind(on, { kind: KIND, limit: 9 })).toEqual([]);
 
       expect(await on.clean(11 * HOUR_MS)).toBe(0);
       expect(await on.clean(11 * HOUR_MS + 1)).toBe(1);
@@ -515,7 +517,7 @@ export function storeContract(
       expect((await one.renew(a)).lives).toHaveLength(1);
       expect(await two.end(a, null)).toBe(true);
       expect((await one.renew(a)).isMine).toBe(true);
-      expect(await one.list({ kind: KIND, limit: 9 })).toHaveLength(1);
+      expect(await listByFind(one, { kind: KIND, limit: 9 })).toHaveLength(1);
       await two.write(newRecord(b, 'b', { body: null, due: 1 }));
       expect(await one.due([{ kind: KIND, shard: SHARD }], 9, 9)).toEqual([]);
       expect(await one.clean(9 * HOUR_MS)).toBe(0);
@@ -1219,11 +1221,11 @@ export function storeContract(
     test('loses old entries in batches, according to the latest retention of their kind', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });
-      await on.keepHistory('another kind', 1);
+      await keepHistory(on, 'another kind', 1);
       expect(await on.clean(2_004)).toBe(0);
-      await on.keepHistory(KIND, 5_000);
+      await keepHistory(on, KIND, 5_000);
       expect(await on.clean(2_004)).toBe(0);
-      await on.keepHistory(KIND, 1_000);
+      await keepHistory(on, KIND, 1_000);
       expect([await on.clean(2_004), await on.clean(2_004)]).toEqual([1_000, 3]);
       expect(await numbers(on)).toEqual([1_004, 1_005]);
     });
@@ -1233,7 +1235,7 @@ export function storeContract(
       await write('o', { history: steps(1, 3) });
       await send([newMessage('o', 'a'), newMessage('o', 'b')]);
       await refuse('o', 1_000);
-      await on.keepHistory(KIND, 1_000);
+      await keepHistory(on, KIND, 1_000);
       const sums: Record<string, number> = {};
       await on.clean(DURABLE.keepDeadMs + 2_000, (kind, data, count) => {
         sums[`${kind} ${data}`] = (sums[`${kind} ${data}`] ?? 0) + count;
@@ -1427,7 +1429,7 @@ export function storeContract(
         const columns = newColumns({ state: key, halted: key });
         expect(await on.write(newRecord(life, key, { columns }))).toBe(true);
       }
-      const rows = await on.list({ kind: KIND, limit: 99 });
+      const rows = await listByFind(on, { kind: KIND, limit: 99 });
       const inOrder = ['', ' ', '%_', 'NULL', '\\x00', 'a\nb', "it's", '{a,"b"}', 'ü', '中', '😀'];
       expect(rows.map(({ key }) => key)).toEqual(inOrder);
       expect(rows.map(({ state }) => state)).toEqual(inOrder);
@@ -1459,7 +1461,7 @@ export function storeContract(
         ]);
         expect([good, another]).toEqual(Array(2).fill({ status: 'fulfilled', value: true }));
         expect(bad).toMatchObject({ reason: { code: 'UNSTORABLE_TEXT', field } });
-        expect(await on.list({ kind: KIND, limit: 9 })).toHaveLength(2);
+        expect(await listByFind(on, { kind: KIND, limit: 9 })).toHaveLength(2);
       },
     );
 
@@ -1510,7 +1512,7 @@ export function storeContract(
       const life = await owner(on);
       const columns = newColumns({ halted: 'a\0b\ud83d' });
       await on.write(newRecord(life, 'a', { columns }));
-      const [row] = await on.list({ kind: KIND, limit: 9 });
+      const [row] = await listByFind(on, { kind: KIND, limit: 9 });
       expect(row?.halted).toBe('a\ufffdb\ufffd');
     });
   });
@@ -1614,21 +1616,21 @@ export function storeContract(
       const on = await session();
       await fill(on);
       const query = { kind: KIND, states: ['open', 'paid'], limit: 3 };
-      const first = await on.list(query);
+      const first = await listByFind(on, query);
       expect(first).toEqual([
         { key: 'b', state: 'paid', since: 3, due: 7, version: 2, halted: null },
         { key: 'd', state: 'open', since: 4, due: 7, version: 2, halted: null },
         { key: 'a', state: 'open', since: 5, due: 7, version: 2, halted: 'no stock' },
       ]);
       const [, , last] = first;
-      expect(keysIn(await on.list({ ...query, ...(last && { after: last }) }))).toBe('c');
+      expect(keysIn(await listByFind(on, { ...query, ...(last && { after: last }) }))).toBe('c');
       const all = { kind: KIND, limit: 9 };
-      expect(keysIn(await on.list(all))).toBe('bdace');
-      expect(keysIn(await on.list({ ...all, ...(last && { after: last }) }))).toBe('ce');
-      expect(await on.list({ ...all, kind: 'others' })).toEqual([]);
-      expect(await on.list({ ...all, states: [] })).toEqual([]);
-      expect(keysIn(await on.list({ ...all, except: [] }))).toBe('bdace');
-      expect(keysIn(await on.list({ ...all, except: ['open', 'other'] }))).toBe('be');
+      expect(keysIn(await listByFind(on, all))).toBe('bdace');
+      expect(keysIn(await listByFind(on, { ...all, ...(last && { after: last }) }))).toBe('ce');
+      expect(await listByFind(on, { ...all, kind: 'others' })).toEqual([]);
+      expect(await listByFind(on, { ...all, states: [] })).toEqual([]);
+      expect(keysIn(await listByFind(on, { ...all, except: [] }))).toBe('bdace');
+      expect(keysIn(await listByFind(on, { ...all, except: ['open', 'other'] }))).toBe('be');
     });
 
     test('lists filter by age, by a part of the key, or by halted status', async () => {
@@ -1636,11 +1638,11 @@ export function storeContract(
       await fill(on);
       for (const states of [{}, { states: ['open', 'paid', 'sent'] }, { except: [] }]) {
         const query = { kind: KIND, limit: 9, ...states };
-        expect(keysIn(await on.list({ ...query, before: 4.5 }))).toBe('bd');
-        expect(keysIn(await on.list({ ...query, before: 3 }))).toBe('');
-        expect(keysIn(await on.list({ ...query, text: 'e' }))).toBe('e');
-        expect(keysIn(await on.list({ ...query, text: '%' }))).toBe('');
-        expect(keysIn(await on.list({ ...query, isHalted: true }))).toBe('a');
+        expect(keysIn(await listByFind(on, { ...query, before: 4.5 }))).toBe('bd');
+        expect(keysIn(await listByFind(on, { ...query, before: 3 }))).toBe('');
+        expect(keysIn(await listByFind(on, { ...query, text: 'e' }))).toBe('e');
+        expect(keysIn(await listByFind(on, { ...query, text: '%' }))).toBe('');
+        expect(keysIn(await listByFind(on, { ...query, isHalted: true }))).toBe('a');
       }
     });
 

@@ -2,6 +2,7 @@ import { onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { fieldsOf } from '../../../src/fields.ts';
 import { reply } from '../../../src/machine.ts';
+import { listByFind } from '../store/list.ts';
 import { Deploy, kindOf } from './deploy.ts';
 
 export function deployed(): Deploy {
@@ -49,5 +50,5 @@ export async function counters(count: number): Promise<Deploy> {
 
 export async function rowsOf({ sim }: Deploy) {
   const session = await sim.store.open('default', sim.clock);
-  return sim.settle(session.list({ kind: 'counters', limit: 1_000 }));
+  return sim.settle(listByFind(session, { kind: 'counters', limit: 1_000 }));
 }

@@ -82,25 +82,4 @@ describe('migrations', () => {
     expect(inputs).toEqual([1, 22, 22]);
     expect(await deploy.state('jobs', 'j')).toMatchObject({ value: 'b' });
   });
-
-  test('without `defineKind`, a removed delay is dropped and reported once', async () => {
-    const name = 'counters';
-    const deploy = deployed();
-    const waiting = counterOf(
-      'n',
-      { after: { patience: 'late' } },
-      { delays: { patience: 60_000 } },
-    );
-    await deploy.serve({ name, machine: waiting });
-    await deploy.sim.settle(deploy.tell(name, 'k', ['add']));
-    for (let loads = 0; loads < 2; loads += 1) {
-      await deploy.serve({ name, machine: counterOf('n') });
-      // This loads the entity, and has no reason of its own for a write.
-      await deploy.outcome(deploy.of(name).retry('k'));
-    }
-    expect(deploy.told).toEqual([
-      expect.stringMatching(/^entity.troubled counters\/k: .*no delay 'patience'.* is dropped/),
-    ]);
-    expect(await rowsOf(deploy)).toMatchObject([{ state: 'open', due: null }]);
-  });
 });

@@ -144,7 +144,7 @@ describe('migrations', () => {
     ]);
   });
 
-  test('without `defineKind`, a migration may be an object, too', async () => {
+  test('may be an object with a function for the context', async () => {
     const deploy = await counters(1);
     const migrate = { 1: { context: ({ n }: { n: number }) => ({ count: n }) } };
     await deploy.serve({ name: 'counters', machine: counterOf('count'), version: 2, migrate });

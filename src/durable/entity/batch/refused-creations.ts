@@ -31,8 +31,8 @@ import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 /**
  * Step 1: builds the reply that reports the refusal to the parent. Returns null if the row must
- * become a dead letter instead: either the parent has already sent it back, or the parent runs on
- * an older release, which would never send it back.
+ * become a dead letter instead: either the parent has already sent it back, or release 0.3.0 has
+ * stored the request, which then does not say whether the child is detached.
  */
 export function refusalForParent(
   settlement: Settlement,

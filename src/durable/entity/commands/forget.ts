@@ -18,7 +18,7 @@ export class ForgetCommand implements Command {
   readonly receiptIds: readonly string[];
 
   constructor({ id }: CommandRequest<'forget'>) {
-    this.receiptIds = id === null ? [] : [id];
+    this.receiptIds = [id];
   }
 
   whenHalted(): 'delete' {

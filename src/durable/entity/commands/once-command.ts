@@ -6,7 +6,6 @@ import type { Command, CommandMachine, CommandResult, CommandWrite } from '../re
 import { answered, failed, type Outcome } from '../requests/outcome.ts';
 import type { Caller } from '../requests/queue.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
-import { unreachable } from '../state/lifecycle.ts';
 import { DUPLICATE_WINDOW_MS } from '../state/receipt-lookup.ts';
 
 /**
@@ -36,7 +35,7 @@ export abstract class OnceCommand<TRequest extends CommandRequest> implements Co
   #isNoted = false;
 
   constructor(request: TRequest, parts: EntityParts, { givenUpAt }: Caller) {
-    this.receiptIds = [request.id ?? unreachable()];
+    this.receiptIds = [request.id];
     this.request = request;
     this.parts = parts;
     this.#givenUpAt = givenUpAt;

@@ -28,8 +28,7 @@ export class RepairCommand implements Command {
 
   run({ execution, startFailure }: CommandMachine): Outcome {
     if (startFailure) return failed('threw', 'no', startFailure.cause);
-    const { reportsDiscard } = this.launchOptions.repair;
-    const discards = reportsDiscard && this.isActive && execution?.replay?.hasUnusable;
+    const discards = this.isActive && execution?.replay?.hasUnusable;
     return answered({ value: discards ? 'discarded' : this.isActive });
   }
 

@@ -12,7 +12,6 @@ import type { Command, CommandMachine, CommandResult } from '../requests/command
 import { answered, failed, type Outcome } from '../requests/outcome.ts';
 import type { Caller } from '../requests/queue.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
-import { unreachable } from '../state/lifecycle.ts';
 import { addReceipt } from './once-command.ts';
 
 const KEY_GONE = 'the key that started it has been deleted, so a newer input may have run';
@@ -27,7 +26,7 @@ export class RerunCommand implements Command {
   readonly #givenUpAt: number;
 
   constructor(request: CommandRequest<'rerun'>, parts: EntityParts, caller: Caller) {
-    this.receiptIds = [request.id ?? unreachable()];
+    this.receiptIds = [request.id];
     this.#request = request;
     this.#parts = parts;
     this.#givenUpAt = caller.givenUpAt;

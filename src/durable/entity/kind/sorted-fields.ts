@@ -3,8 +3,8 @@
  * field with rows in the table `chartmesh_field`. Its numbers are encoded as strings that have the
  * same order.
  *
- * An entity may lack such a field, because a release of chartmesh that predates sorts removes it on
- * each write. A sorted `list` then fails with the reason `outdated`, so that it never silently
+ * An entity may lack such a field, because a release of chartmesh that predates sorts has written
+ * it. A sorted `list` then fails with the reason `outdated`, so that it never silently
  * omits the entity.
  */
 

@@ -17,10 +17,5 @@ export interface Repair {
   readonly stamp: string | null;
   /** If true, the plan does not redact secret fields. */
   readonly reveals?: boolean;
-  /**
-   * If true, a repair that discards a kept step output replies `'discarded'` instead of `true`.
-   * Callers up to release 0.4.0 do not set this flag, because they treat only `true` as a success.
-   */
-  readonly reportsDiscard?: boolean;
   readonly by: string | null;
 }

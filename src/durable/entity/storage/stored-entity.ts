@@ -106,8 +106,6 @@ export class StoredEntity {
   /** The compare-and-swap tag. Null if the store has no row, or before the first read. */
   tag: Tag | null = null;
   row: Row | null = null;
-  /** The number of values in the state that this object last tried to save. */
-  stateValues = 0;
   /**
    * When the entity was deleted, in milliseconds since 1970. It comes from the last tombstone row
    * (the row that a deletion leaves) that this node saw. Null if it saw none.
@@ -285,7 +283,6 @@ export class StoredEntity {
   async save(written: Written, generation: string, attempts: number, parts: Parts, kept?: Kept) {
     const { kind, leaseId: writer } = this.#assignment;
     const { due, nextDelay, snapshot } = written;
-    this.stateValues = written.stateValues;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = parts.erases === undefined ? this.envelope : null;
     const columns = this.row?.columns;
@@ -453,9 +450,7 @@ export class StoredEntity {
       ? [...parts.messages, ...transitions.fed]
       : parts.messages;
     const sent = messages.map(({ kind, key, once: id, body }) => {
-      // Keep the full deduplication id whenever it fits: a receiver that runs an old release
-      // (storage format 1) recognises a duplicate only by the full id. Shorten only an id that is
-      // too long to store.
+      // Only the id of a message from a record of storage format 1 can be too long to store.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -566,9 +561,7 @@ export class StoredEntity {
       inbox,
     });
     if (!found.isMine) this.#host.refused(this.#assignment);
-    // Before this node writes its first record, mark its shards as using storage format 2. Nodes of
-    // the release with format 1 cannot read such records, and the mark keeps them from owning these
-    // shards again.
+    // Mark the shards before this node writes its first record (see `ShardRow.isMarked`).
     else if (!found.isMarked) await store.mark(leaseId);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;

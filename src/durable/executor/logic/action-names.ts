@@ -5,7 +5,7 @@
  * A name starts with the machine path: the kind's name, followed by the child machines that lead to
  * the action's machine, such as `orders/worker`. An action from `setup` adds its own name, as in
  * `orders/worker:notify`. An inline action adds its state's id, its index in that state and a hash
- * of its source code (see `compat/inline-actions.ts`).
+ * of its source code (see `unnamed-matching/inline-actions.ts`).
  */
 import { types } from 'node:util';
 import type {
@@ -20,6 +20,7 @@ import { UnreadableRecordError } from '../../../errors/durable.ts';
 import { ActionRejectedError, NotDurableError } from '../../../errors/machines.ts';
 import { firstRuns } from '../../../xstate/first-runs.ts';
 import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
+import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
 import {
   type Exec,
   InlineAction,
@@ -27,8 +28,7 @@ import {
   isExec,
   matchInline,
   withCurrentReplyHash,
-} from '../../compat/inline-actions.ts';
-import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
+} from '../../unnamed-matching/inline-actions.ts';
 import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';

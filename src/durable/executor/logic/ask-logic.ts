@@ -28,9 +28,7 @@ import {
 
 /**
  * The type of the event that delivers the reply to an `askEntity`. A timeout is stored as a delayed
- * event of this same type, which carries a timeout error in place of a reply. That way, a stored
- * timeout still fires after a downgrade to a release of chartmesh that lacks the option
- * `timeoutMs`.
+ * event of this same type, which carries a timeout error in place of a reply.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const ASK_AGAIN = 'xstate.ask.again';

@@ -10,7 +10,7 @@ import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { argumentsOf, delayNameOf, isAssign, operandsOf } from '../../../xstate/actions.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../../xstate/machines.ts';
-import { actionsOf } from '../../compat/inline-actions.ts';
+import { actionsOf } from '../../unnamed-matching/inline-actions.ts';
 import { childrenOf } from './action-names.ts';
 import { isValidDelay } from './valid-delays.ts';
 

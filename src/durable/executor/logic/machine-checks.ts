@@ -18,8 +18,8 @@ import {
   replaces,
   statesOf,
 } from '../../../xstate/machines.ts';
-import { actionsOf } from '../../compat/inline-actions.ts';
 import { RECORD_LIMITS, RecordCodec } from '../../record/record-codec.ts';
+import { actionsOf } from '../../unnamed-matching/inline-actions.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 const CONTEXTS = new RecordCodec(ANY_REFERENCE);

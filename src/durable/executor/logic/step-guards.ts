@@ -5,9 +5,9 @@ import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { guardsIn, spawnedBy } from '../../../xstate/logic.ts';
 import { coreOf, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
-import { actionsOf } from '../../compat/inline-actions.ts';
 import { guardedStepOf } from '../../machine/no-attempt.ts';
 import { rulesOf } from '../../machine/step.ts';
+import { actionsOf } from '../../unnamed-matching/inline-actions.ts';
 import { childrenOf } from './action-names.ts';
 
 /**

@@ -1,12 +1,12 @@
 /**
  * Finds a machine's inline actions, and its invocations that need an `id` but have none. After a
  * deploy, stored references to these can be matched to the new machine only by guessing (see
- * `compat/`). The option `requireNames` rejects them, and `check` lists them in its notes.
+ * `unnamed-matching/`). The option `requireNames` rejects them, and `check` lists them in its notes.
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';
 import { coreOf, invokedBy, isMachine, namesInvoke, statesOf } from '../../../xstate/machines.ts';
-import { inlineActionsOf } from '../../compat/inline-actions.ts';
+import { inlineActionsOf } from '../../unnamed-matching/inline-actions.ts';
 import { childrenOf } from './action-names.ts';
 
 /** Describes each unnamed part of the logic and its child machines, with the remedy. */

@@ -29,12 +29,6 @@ select revision, at, encode(body, 'base64') from (
   window running as (order by revision ${direction(descending)} rows unbounded preceding)
 ) h where place = 1 or through <= $7::bigint order by revision ${direction(descending)}`;
 
-export const KEEP_HISTORY = `
-insert into chartmesh_history as h (cluster, kind, key, born, revision, at, body)
-values ($1, '', $2, 0, 0, $3::bigint, '')
-on conflict (cluster, kind, key, born, revision) do update set at = excluded.at
-where h.at <> excluded.at`;
-
 /**
  * Deletes expired history; $2 is the current time in ms. The statement skips locked rows instead of
  * waiting, because the concurrent deletion of an entity may be removing the same rows.

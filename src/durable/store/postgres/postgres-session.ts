@@ -64,7 +64,7 @@ import {
   lagIn,
   PostgresFeedTransaction,
 } from './feeds.ts';
-import { CLEAN_HISTORY, KEEP_HISTORY, readHistory } from './history.ts';
+import { CLEAN_HISTORY, readHistory } from './history.ts';
 import * as letters from './letters.ts';
 import { PostgresLimits } from './limit-rows.ts';
 import { PostgresMailbox } from './mailbox.ts';
@@ -417,10 +417,6 @@ class Statements implements Omit<StoreSession, 'list'> {
     return rows.map(([seq, at, body]) => {
       return { seq: Number(seq), at: Number(at), body: bytesIn(body) ?? new Uint8Array() };
     });
-  }
-
-  async keepHistory(kind: string, keepMs: number): Promise<void> {
-    await this.#runSlow(KEEP_HISTORY, [this.#cluster, kind, `${keepMs}`]);
   }
 
   async post(row: PostedRow): Promise<void> {

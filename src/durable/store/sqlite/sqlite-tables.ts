@@ -352,10 +352,6 @@ export class SqliteTables implements Tables {
     return this.#history.read(query);
   }
 
-  keepHistory(kind: string, keepMs: number): void {
-    this.#history.keep(kind, keepMs);
-  }
-
   post(row: PostedRow): void {
     letters.post(this.#statements, row);
   }

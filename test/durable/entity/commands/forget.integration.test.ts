@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { counter } from '../../entities/machines.ts';
 import { Service } from '../../entities/service.ts';
+import { listByFind } from '../../store/list.ts';
 import { machine } from './forget.fixtures.ts';
 
 test('a finished entity is deleted after `forgetAfterMs`, even if it is asleep by then', async () => {
@@ -10,7 +11,7 @@ test('a finished entity is deleted after `forgetAfterMs`, even if it is asleep b
   const order = service.of<typeof machine>('orders').get('o-17');
   await simulation.settle(order.ask({ type: 'close' }));
   const session = await store.open('default', simulation.clock);
-  const stored = () => simulation.settle(session.list({ kind: 'orders', limit: 10 }));
+  const stored = () => simulation.settle(listByFind(session, { kind: 'orders', limit: 10 }));
   await simulation.advance(250);
   expect(await stored()).toMatchObject([{ key: 'o-17', state: 'closed' }]);
   await simulation.advance(1_000);

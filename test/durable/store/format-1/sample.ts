@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
+import { listByFind } from '../list.ts';
 
 const LIFE = 9_007_199_254_740_991;
 
@@ -38,7 +39,7 @@ export async function expectSample(session: StoreSession): Promise<void> {
     body: null,
     once: [],
   });
-  expect(await session.list({ kind: 'orders', limit: 9 })).toEqual([
+  expect(await listByFind(session, { kind: 'orders', limit: 9 })).toEqual([
     { key: 'o-17', state: 'open', since, due: 1_767_225_660_000, version: 3, halted: null },
     { key: 'o-18', state: 'paid', since, due: null, version: 2, halted: 'no stock' },
   ]);

@@ -4,6 +4,7 @@ import { createMachine } from 'xstate';
 import { defineKind, entities, postgresStore } from '../../../../src/durable/index.ts';
 import { LocalNode } from '../../../support/local-node.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
+import { listByFind } from '../list.ts';
 import { usePostgres } from './lab.ts';
 
 /** Refuses a statement that writes more than 1,024 shards, as its timeout would on a slow server. */
@@ -61,7 +62,7 @@ describePostgres('a node with many kinds', () => {
     await counts[0];
     await Promise.all([
       ...counts,
-      session.list({ kind: 'orders', limit: 1 }).then(() => order.push('list')),
+      listByFind(session, { kind: 'orders', limit: 1 }).then(() => order.push('list')),
     ]);
     expect(order.indexOf('list')).toBeLessThan(10);
   });

@@ -1,7 +1,6 @@
 /** What PostgreSQL reads for lists and counts of 100,000 entities. */
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { listByFind } from '../../../../src/durable/store/list.ts';
 import { POSTGRES_SCHEMA } from '../../../../src/durable/store/postgres/schema.ts';
 import { PostgresSearches, statementOf } from '../../../../src/durable/store/postgres/searches.ts';
 import { COUNT, STATES } from '../../../../src/durable/store/postgres/sql.ts';
@@ -9,6 +8,7 @@ import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
 import { troubleOf, versionsOf } from '../../../../src/durable/store/postgres/statistics.ts';
 import { found } from '../../../../src/durable/store/search-sql.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
+import { listByFind } from '../list.ts';
 
 const ENTITIES = 100_000;
 const LIMIT = 200;

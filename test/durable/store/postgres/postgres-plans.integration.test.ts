@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { CLAIM, GIVE, MARK } from '../../../../src/durable/store/postgres/sql.ts';
 import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
+import { keepHistory } from '../changes.ts';
 import { newRecord } from '../contract.ts';
+import { listByFind } from '../list.ts';
 import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 
 const ROWS = 10_000;
@@ -94,11 +96,15 @@ describePostgres('the frequent statements read few rows', () => {
     expect(await session.park('orders', [{ shard: 3, key: 'o9001' }])).toBe(1);
     expect(await session.deadLetters('orders', 10)).toHaveLength(10);
     expect(await session.states('orders')).toEqual(['open']);
-    expect(await session.list({ kind: 'orders', states: ['open'], limit: 10 })).toHaveLength(10);
-    expect(await session.list({ kind: 'orders', except: ['paid'], limit: 10 })).toHaveLength(10);
+    expect(await listByFind(session, { kind: 'orders', states: ['open'], limit: 10 })).toHaveLength(
+      10,
+    );
+    expect(await listByFind(session, { kind: 'orders', except: ['paid'], limit: 10 })).toHaveLength(
+      10,
+    );
     const page = { kind: 'orders', key: 'o3001', after: 0, since: 0, limit: 10, maxBytes: 999 };
     expect(await session.history(page)).toHaveLength(1);
-    await session.keepHistory('orders', 1);
+    await keepHistory(session, 'orders', 1);
     expect(await session.clean(NOW)).toBe(0);
     await session.write(
       newRecord(LIFE, 'busy', { columns: { ...newRecord(LIFE, '').columns, born: 1 } }),

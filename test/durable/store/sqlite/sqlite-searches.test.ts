@@ -3,6 +3,7 @@ import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { describeSqlite, newFile, ownerOf } from '../../../support/sqlite.ts';
+import { listByFind } from '../list.ts';
 
 describeSqlite('a page of the oldest entities', () => {
   const BY_STATE = 'chartmesh_entity_state (cluster=? AND kind=?';
@@ -27,7 +28,12 @@ describeSqlite('a page of the oldest entities', () => {
     onTestFinished(() => void database.close());
     const all = vi.spyOn(Connection.prototype, 'all');
     onTestFinished(() => all.mockRestore());
-    await session.list({ kind: 'orders', limit: 10, after: { since: 1, key: 'a' }, ...query });
+    await listByFind(session, {
+      kind: 'orders',
+      limit: 10,
+      after: { since: 1, key: 'a' },
+      ...query,
+    });
     const [text, values] = all.mock.calls.find(([each]) => each.includes(':p0')) ?? [];
     const steps = Connection.share(database)
       .all<{ detail: string }>(`explain query plan ${text}`, values)

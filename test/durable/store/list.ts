@@ -1,8 +1,22 @@
-/**
- * Implements `StoreSession.list` for every store, by translating the query into calls of `find`.
- */
-import type { EntityQuery, EntityRow } from './entity-store.ts';
-import type { Searches } from './search.ts';
+/** Lets tests list the rows of a store, by translating a simple query into calls of `find`. */
+import type { EntityRow } from '../../../src/durable/store/entity-store.ts';
+import type { Searches } from '../../../src/durable/store/search.ts';
+
+export interface EntityQuery {
+  readonly kind: string;
+  /** Only entities in these states. */
+  readonly states?: readonly string[];
+  /** Only entities in other states than these. */
+  readonly except?: readonly string[];
+  /** Only entities that entered their state before this wall-clock time in ms. */
+  readonly before?: number;
+  /** Only keys that contain this string. */
+  readonly text?: string;
+  readonly isHalted?: boolean;
+  /** The cursor: the last row of the previous page. */
+  readonly after?: Pick<EntityRow, 'since' | 'key'>;
+  readonly limit: number;
+}
 
 /**
  * Lists a page of entities, those longest in their state first.

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the strings are source code
 import { expect, test } from 'vitest';
-import { sourceWords } from '../../../src/durable/compat/source-words.ts';
+import { sourceWords } from '../../../src/durable/unnamed-matching/source-words.ts';
 
 test.each([
   ['the source', "({ context }) => { /* it's due */ mailer.send(`due ${charge(context.id)}`); }"],

@@ -28,14 +28,14 @@ test('`restart` aborts an invocation that hangs and runs it again', async () => 
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
 });
 
-test('`retry` resolves to whether it had an effect only if the caller passes options, and otherwise to undefined', async () => {
+test('`retry` resolves to whether it had an effect, with or without options', async () => {
   let failures = 2;
   const { site, jobs } = await jobsThat(async () => {
     if (failures-- > 0) throw new Error('503');
   });
   expect(await site.outcome(jobs.retry('a'))).toMatchObject({ reason: 'halted' });
   expect(await site.outcome(jobs.retry('a', { resetAttempts: true }))).toBe(true);
-  expect(await site.outcome(Promise.all(['a'].map(jobs.retry)))).toEqual([undefined]);
+  expect(await site.outcome(Promise.all(['a'].map(jobs.retry)))).toEqual([false]);
 });
 
 test.each([

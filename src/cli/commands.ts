@@ -46,7 +46,6 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
   Object.entries({
     members,
     console: page,
-    page,
     ls,
     show,
     history,

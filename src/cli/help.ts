@@ -7,14 +7,12 @@ Inspect:
   chartmesh doctor               checks for common problems, and suggests fixes
   chartmesh members              the nodes, with their metadata; also \`ls nodes\`
   chartmesh console              the console in a browser: charts, states, problems
-  chartmesh page                 the same as console
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls services [NAME]   replicas, their calls and last exception; with NAME, the methods
   chartmesh ls groups [NAME]     groups of actors, with the number and the nodes of their members
   chartmesh ls actors [KIND]     rooms and spawned machines, with state, age and node
   chartmesh ls entities [KIND]   entities, in memory or not, with state, age and node
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter
-  chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
   chartmesh ls names             the actors that are registered under a name
   chartmesh ls limits [KIND]     the limits of steps, with running and waiting steps, and pauses
@@ -126,13 +124,11 @@ Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot conne
 `;
 
 /**
- * A terminal gets the usage and the topics of one command, the most specific first. Its own options
- * come last, where they stay on the screen. A pipe gets the whole summary before the topics, since
- * released scripts may read it.
+ * The usage and the topics of one command, the most specific first. Its own options come last, where
+ * they stay on the screen.
  */
-export function helpFor(command: string, own: readonly OwnOption[], isTerminal: boolean): string {
+export function helpFor(command: string, own: readonly OwnOption[]): string {
   const topics = HELP_TOPICS.filter(({ commands }) => commands?.includes(command) ?? true);
-  if (!isTerminal) return [HELP, ...topics.map(sectionOf)].join('\n');
   const usage = HELP.split('\n').filter((line) => line.startsWith(`  chartmesh ${command} `));
   const breadth = ({ commands }: Topic) => commands?.length ?? Number.MAX_SAFE_INTEGER;
   const sections = topics.toSorted((a, b) => breadth(a) - breadth(b)).map(sectionOf);

@@ -11,7 +11,7 @@ import {
   readPage,
   readSeconds,
   readWayIn,
-  repeatedFilter,
+  refuseRepetition,
 } from './call/arguments.ts';
 import type { BaseCall, Command, Examination, Surroundings } from './call/call.ts';
 import { hidingOfError } from './call/entity-secrets.ts';
@@ -56,15 +56,11 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     if (values.help || values.version) {
       const [name = ''] = positionals;
       const command = COMMANDS.get(name);
-      const help = command ? helpFor(name, command.own ?? [], around.stdout.isTTY === true) : HELP;
+      const help = command ? helpFor(name, command.own ?? []) : HELP;
       around.stdout.write(values.help ? help : `${RELEASE}\n`);
       return 0;
     }
-    const repeated = repeatedFilter(given);
-    // For `ls` this is only a warning, because it changes nothing, and existing scripts rely on its
-    // exit code.
-    if (repeated && positionals[0] !== 'ls') throw repeated;
-    if (repeated) warn(repeated);
+    refuseRepetition(given);
     const code = await runCommand(positionals, values, around, { warn, note: report, hideWith });
     return code === 0 && hasWarned && values.strict ? 1 : code;
   } catch (error) {
@@ -82,8 +78,10 @@ async function runCommand(
   if (name === undefined) throw new UsageError('name a command, such as members');
   const command = COMMANDS.get(name);
   if (!command) {
-    const meant = mistyped(name, [...COMMANDS.keys()]);
-    const advice = meant === null ? undefined : `Did you mean ${meant}?`;
+    const names = [...COMMANDS.keys()];
+    const meant = mistyped(name, names);
+    const advice =
+      meant === null ? `The commands are ${names.join(', ')}.` : `Did you mean ${meant}?`;
     throw new UsageError(`there is no command ${name}`, advice);
   }
   const { takes, optional = 0, own = [] } = command;
@@ -128,7 +126,7 @@ async function inCluster(
   const event = await ('read' in command ? command.read?.(call) : valueIn(command.takes[1], call));
   const kind = command.takes[1] === 'KIND' ? second : '';
   const page = readPage(flags);
-  const base = guestConfig(flags, env);
+  const base = await guestConfig(flags, env);
   const { store } = readWayIn(flags, env);
   const opened = store === undefined ? undefined : await openStore(store);
   try {

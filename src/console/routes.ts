@@ -76,13 +76,6 @@ export const ROUTES = {
   send: action('send', send),
   forget: action('forget', forget),
   'retry-many': action('retry', retryMany),
-  // A handler of 0.5.0 would ignore `outputs`, so the browser sends that option to separate routes,
-  // which such a handler refuses.
-  'retry-outputs': action('retry', retry),
-  'retry-many-outputs': action('retry', retryMany),
-  // Likewise, a handler of 0.6.0 would ignore `failed`.
-  'retry-failed': action('retry', retry),
-  'retry-many-failed': action('retry', retryMany),
   'run-now': action('retry', runNow),
   'run-now-many': action('retry', runManyNow),
   'send-many': action('send', sendMany),

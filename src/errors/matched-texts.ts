@@ -15,9 +15,6 @@ export const INCOMPATIBLE_MACHINE = 'does not fit the machine';
 /** Follows the id of a node that has answered at the address of another node. */
 export const WRONG_PEER = 'answers there';
 
-/** Follows "has no index" or "has no sort" if a query names one, and the kind declares none. */
-export const NONE_DECLARED = 'so none is called';
-
 /** Says that a machine has spawned logic by reference, and not by its name. */
 export const UNNAMED_SPAWN = 'spawns logic that is not in setup';
 

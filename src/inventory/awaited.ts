@@ -125,13 +125,8 @@ function awaitedBy(reading: Reading): readonly string[] {
   return workOf(reading).flatMap(({ entity }) => entity ?? []);
 }
 
-function workOf({ invocations, halted }: AwaitedView): readonly InvocationView[] {
-  const all = invocations.flatMap(({ work = [] }) => work);
-  if (halted === null) return all;
-  // Nodes of 0.2.0 and earlier report the status that a step had before the halt.
-  return all.map((work) =>
-    work.entity === null ? { ...work, status: 'halted', retryAt: null } : work,
-  );
+function workOf({ invocations }: AwaitedView): readonly InvocationView[] {
+  return invocations.flatMap(({ work = [] }) => work);
 }
 
 function statusOf({ status, halted, isUnreadable }: AwaitedView) {

@@ -5,10 +5,7 @@ export interface FailingStep {
   readonly step: string;
   /** Failed attempts since `since`. */
   readonly attempts: number;
-  /**
-   * How many of those attempts belong to entities that have since halted. Missing if there are
-   * none, and in releases up to 0.4.0.
-   */
+  /** How many of those attempts belong to entities that have since halted. Missing if it is 0. */
   readonly haltedAttempts?: number;
   readonly since: number;
   /** When the latest attempt failed. */

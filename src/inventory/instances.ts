@@ -34,7 +34,7 @@ export interface InstanceRow {
   readonly failure?: string;
   /** Set for an entity whose only work is steps that wait for a permit. */
   readonly isQueued?: true;
-  /** The status of an active entity of a kind with steps. Missing up to 0.5.0. */
+  /** The status of an active entity of a kind with steps. */
   readonly activity?: 'queued' | 'running' | 'delayed';
 }
 

@@ -42,7 +42,7 @@ export function isJob(entity: unknown): boolean {
   return JOB_FIELDS.every((name) => name in context);
 }
 
-/** Undefined for an entity that is not a job. A node of an earlier release sends no trace. */
+/** Undefined for an entity that is not a job. A job stored by 0.7.0 or earlier has no trace. */
 export function traceOf(view: { readonly trace?: JobTrace | undefined }): JobTrace | undefined {
   return view.trace ?? (isJob(view) ? UNKNOWN_TRACE : undefined);
 }

@@ -19,13 +19,12 @@ export interface StoredTotals {
   readonly states: Readonly<Record<string, StoredState>>;
   /** How many shards each node serves. */
   readonly shards: Readonly<Record<string, number>>;
-  /** The kind's problems. Missing in the answers of the releases 0.1.0-a and 0.1.0-b. */
-  readonly trouble?: StoredTrouble | undefined;
-  /** The names of the indexed fields. Missing in the releases that lack `trouble`. */
-  readonly fields?: readonly string[] | undefined;
-  /** The kind's sorts, each with the index that it needs. Missing up to 0.2.0, and without any. */
+  readonly trouble: StoredTrouble;
+  /** The names of the indexed fields. */
+  readonly fields: readonly string[];
+  /** The kind's sorts, each with the index that it needs. Missing if there are none. */
   readonly sorts?: readonly { readonly name: string; readonly within: string | null }[] | undefined;
-  /** Missing up to 0.5.0, and for a kind without steps. */
+  /** Missing for a kind without steps, and unless it was asked for. */
   readonly queue?: QueueCounts | undefined;
 }
 
@@ -83,10 +82,7 @@ export interface StoredTrouble {
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;
   readonly feeds: readonly FeedLag[];
-  /**
-   * Shortened retentions that do not yet apply to all data. Missing if there are none, and in
-   * releases up to 0.3.0.
-   */
+  /** Shortened retentions that do not yet apply to all data. Missing if there are none. */
   readonly shortenings?: readonly PendingShortening[] | undefined;
   /** Only for a kind with a `schedule`, once its scheduler has started. */
   readonly schedule?: ScheduleStatus | undefined;
@@ -100,10 +96,7 @@ export interface StoredTrouble {
 /** A kind that has entities or messages in a store, and no node. */
 export interface Unserved {
   readonly kind: string;
-  /**
-   * The kind's unfinished work, of which `running` has been interrupted. Missing if all counts are
-   * 0, and in releases up to 0.5.0.
-   */
+  /** The unfinished work, of which `running` has been interrupted. Missing if all counts are 0. */
   readonly queue?: QueueCounts | undefined;
   /** The number of the kind's entities. If it is 0, only messages wait for the kind. */
   readonly count: number;
@@ -128,7 +121,7 @@ export interface FeedLag {
   readonly waiting: number;
   /** Entities with an entry that has failed and waits for its next attempt. */
   readonly heldUp: number;
-  /** The keys of some of these entities. Missing if there are none, and from nodes up to 0.3.0. */
+  /** The keys of some of these entities. Missing if there are none. */
   readonly keys?: readonly string[] | undefined;
   /** When the oldest waiting entry was stored, in milliseconds since 1970. Null without any. */
   readonly since: number | null;
@@ -140,15 +133,9 @@ export interface StoredState {
   readonly isCapped?: boolean | undefined;
   /** When the longest-waiting entity entered the state, in milliseconds since 1970. */
   readonly oldest: number;
-  /**
-   * How many entities have been in the state for longer than `declaredMs`. Nodes up to 0.3.0 also
-   * count stuck entities in states without it.
-   */
+  /** How many entities have been in the state for longer than `declaredMs`. */
   readonly stuck: number;
-  /**
-   * Whether the counting of `stuck` has stopped at a limit. Nodes of earlier releases omit this
-   * field, and stop at 200.
-   */
+  /** Whether the counting of `stuck` has stopped at a limit. */
   readonly isStuckCut?: boolean | undefined;
   /** As `StateCounts.declaredMs`. */
   readonly declaredMs?: number | undefined;
@@ -158,15 +145,15 @@ export interface StoredState {
 
 /** Reads a kind's entities. Each method rejects if the store does not answer in time. */
 export interface StoredInstances {
-  readonly storeId?: string;
-  readonly mayAlwaysFail?: boolean;
+  readonly storeId: string;
+  readonly mayAlwaysFail: boolean;
   /** The kind's `version` on this node. */
   readonly version: number;
   readonly minorVersion?: number | undefined;
   /** The pattern and the zone of the kind's `schedule` on this node. */
   readonly schedule?: string | undefined;
   /** The feeds that the kind declares on this node. */
-  readonly feeds?: readonly string[];
+  readonly feeds: readonly string[];
   readonly warnings?: KindWarnings;
   /** `withQueue` adds `queue`, which takes five more statements. */
   totals(withQueue?: boolean): Promise<StoredTotals>;

@@ -26,7 +26,7 @@ export function attemptedCalls({ invocations }: InstanceView): readonly SeenCall
   return invocations
     .flatMap(({ work = [] }) => work)
     .filter(({ attempt }) => attempt > 0)
-    .map(({ name, id = name, key = null, attempt }) => ({ id, key, attempt }));
+    .map(({ id, key = null, attempt }) => ({ id, key, attempt }));
 }
 
 /** A line about the steps that ran beside the `atMostOnce` calls that have halted the entity. */

@@ -1,7 +1,6 @@
 /** A command that cannot do what was meant names a way that works. */
 
 import { expect, test } from 'vitest';
-import { run } from '../../src/cli/run.ts';
 import { withSweep } from './remedies.fixtures.ts';
 
 test('`pause` and `resume` with the name of a scheduled kind fail, and suggest the `send` command for its schedule', async () => {
@@ -16,15 +15,8 @@ test('`pause` and `resume` with the name of a scheduled kind fail, and suggest t
   }
 });
 
-test('in a terminal, `ls entities --key-prefix` prints "unknown" for deadlines that it has not read', async () => {
-  const { cli, id } = await withSweep();
-  const inTerminal = async (line: string) => {
-    const texts: string[] = [];
-    const stdout = { isTTY: true, write: (text: string) => void texts.push(text) };
-    await run([...line.split(' '), '--seed', id], { env: {}, stdout, stderr: stdout });
-    return texts.join('');
-  };
-  expect(await inTerminal('ls entities sweep --key-prefix 2')).toMatch(/unknown +unknown/);
-  expect(await inTerminal('ls entities sweep')).not.toContain('unknown');
-  expect((await cli('ls entities sweep --key-prefix 2')).stdout).not.toContain('unknown');
+test('`ls entities --key-prefix` prints "unknown" for deadlines that it has not read', async () => {
+  const { cli } = await withSweep();
+  expect((await cli('ls entities sweep --key-prefix 2')).stdout).toMatch(/unknown +unknown/);
+  expect((await cli('ls entities sweep')).stdout).not.toContain('unknown');
 });

@@ -47,7 +47,7 @@ test('`doctor` reports a shortened `forgetAfterMs` that has not taken effect yet
   await expect.poll(doctor).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(
-      /receipts: forgetAfterMs is shortened from 7776000000 ms \(90 days\) to 90 ms\. .* all of them at \S+Z\.\s+.*roll back/,
+      /receipts: forgetAfterMs is shortened from 7776000000 ms \(90 d\) to 90 ms\. .* all of them at \S+Z\.\s+.*roll back/,
     ),
   });
   await typo.stop();

@@ -131,10 +131,6 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   send: onOrder('send', () => event),
   forget: onOrder('forget', () => ({})),
   'retry-many': onCharge('retry', batch),
-  'retry-outputs': onCharge('retry', () => ({ outputs: 'use' })),
-  'retry-many-outputs': onCharge('retry', (key) => ({ ...batch(key), outputs: 'use' })),
-  'retry-failed': onCharge('retry', () => ({ failed: true })),
-  'retry-many-failed': onCharge('retry', (key) => ({ ...batch(key), failed: true })),
   'run-now': onBackoff(() => ({})),
   'run-now-many': onBackoff(batch),
   // The halted charge refuses the event, and the reply quotes its error.

@@ -8,7 +8,6 @@ test('the texts that code searches for keep the wording of earlier releases', ()
     UNREADABLE_RECORD: 'The stored entity cannot be restored',
     INCOMPATIBLE_MACHINE: 'does not fit the machine',
     WRONG_PEER: 'answers there',
-    NONE_DECLARED: 'so none is called',
     UNNAMED_SPAWN: 'spawns logic that is not in setup',
     STILL_HALTED: 'The entity stays halted, because the outcome of ',
     ORIGINAL_HALT: ' It had halted with: ',

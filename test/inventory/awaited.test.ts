@@ -1,7 +1,14 @@
 import { expect, test } from 'vitest';
 import { type AwaitedView, blockersIn, followAwaited } from '../../src/inventory/awaited.ts';
 
-const WORK = { name: 'next', status: 'running', attempt: 1, lastError: null, retryAt: null };
+const WORK = {
+  id: 'next',
+  name: 'next',
+  status: 'running',
+  attempt: 1,
+  lastError: null,
+  retryAt: null,
+};
 
 function view(awaited: readonly (string | null)[], halted: string | null = null): AwaitedView {
   const work = awaited.map((entity) => ({ ...WORK, entity }));
@@ -35,7 +42,7 @@ test('`followAwaited` reads a halted entity that two others wait for only once, 
   expect(reads).toEqual(['a', 'b', 'x/y']);
   expect(blockersIn(work)).toEqual([{ entity: 'k/x/y', status: 'halted', error: '503' }]);
   expect(work).toMatchObject([
-    { awaited: { work: [{ awaited: { work: [{ status: 'halted' }, { entity: 'k/beyond' }] } }] } },
+    { awaited: { work: [{ awaited: { work: [{ entity: null }, { entity: 'k/beyond' }] } }] } },
     { awaited: { work: [{ awaited: { status: 'halted', work: [] } }] } },
   ]);
 });

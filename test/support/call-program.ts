@@ -12,20 +12,13 @@ export async function callProgram(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
   stdin?: Input,
-  isTTY = false,
 ): Promise<Called> {
   const printed = { stdout: '', stderr: '' };
   const output = (name: keyof typeof printed) => ({
-    isTTY,
     write: (text: string) => {
       printed[name] += text;
     },
   });
   const code = await run(args, { env, stdin, stdout: output('stdout'), stderr: output('stderr') });
   return { code, ...printed };
-}
-
-/** Calls the program as if its output were a terminal without colors. */
-export function callInTerminal(...args: readonly string[]): Promise<Called> {
-  return callProgram(args, { NO_COLOR: '1' }, undefined, true);
 }

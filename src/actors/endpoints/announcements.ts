@@ -5,7 +5,6 @@
  * announce it is to send the peer its number, its kind and its notice: the data that it publishes
  * to all nodes.
  */
-import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
@@ -103,9 +102,8 @@ export class Announcements extends NodePart<Host> {
     try {
       await this.#association.askService(this.#messageAbout(number));
       return true;
-    } catch (error) {
-      // An older release does not know endpoints, and needs no messages about them.
-      return error instanceof AskError && error.reason === 'failed';
+    } catch {
+      return false;
     }
   }
 

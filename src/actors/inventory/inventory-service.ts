@@ -56,7 +56,7 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
     const states = Object.entries(totals.states).map(([id, state]) => {
       return [id, { ...state, usualMs: this.node.inventory?.usualMs(machine, id) }];
     });
-    const trouble = totals.trouble && redactedTrouble(totals.trouble, this.#isSecret);
+    const trouble = redactedTrouble(totals.trouble, this.#isSecret);
     return { ...totals, trouble, states: Object.fromEntries(states) };
   }
 

@@ -110,8 +110,7 @@ async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): 
     // Read ahead, so that the pending notes share the column widths of the last page.
     const next = last ? await pageAfter(last.seq) : [];
     const { chart } = source;
-    // Scripts treat each line of JSON as a history entry, so the pending notes are not printed with
-    // `--json`.
+    // With `--json`, each line is a history entry, so the pending notes are not printed.
     if (flags.json) {
       const entries = stored.map((entry) => ({
         ...hiddenEntry(entry, hide),

@@ -41,7 +41,7 @@ export function traceLines(view: InstanceView, now: number): readonly string[] {
 
 function unknownText({ cancel, steps }: JobTrace): string {
   const extent = cancel || steps.length > 0 ? 'its start is unknown' : 'unknown';
-  return `${extent}, because release 0.7.0 or an earlier one has written or serves this job`;
+  return `${extent}, because release 0.7.0 or an earlier one has written this job`;
 }
 
 function stepLines(step: TracedStep, when: string): readonly string[] {

@@ -75,10 +75,10 @@ class UnreachedSeedError extends ClusterError {
 
 /**
  * One note for each seed that some node cannot reach. A healthy cluster may have such a seed, so
- * these notes go to standard error, and leave the output that scripts read unchanged.
+ * these notes go to standard error, and do not change the verdict.
  */
 export function seedNotes(nodes: readonly Examined[]): readonly ClusterError[] {
-  const failures = nodes.flatMap(({ id, unreachedSeeds = [] }) =>
+  const failures = nodes.flatMap(({ id, unreachedSeeds }) =>
     unreachedSeeds.map(({ seed, failure }) => ({ seed, node: id, failure })),
   );
   return [...new Set(failures.map(({ seed }) => seed))].sort().map((seed) => {

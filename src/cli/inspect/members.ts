@@ -8,7 +8,7 @@ import { elapsedText } from '../../support/durations.ts';
 import type { Command } from '../call/call.ts';
 import { askNode } from '../call/nodes.ts';
 
-type Reported = Pick<Diagnosis, 'storeLinks' | 'waiting'>;
+type Reported = Partial<Pick<Diagnosis, 'storeLinks' | 'waiting'>>;
 
 export const members: Command = {
   takes: [],

@@ -72,20 +72,3 @@ export async function untakenByActor(call: Call): Promise<NoEffectError | null> 
     `${call.target} takes no event ${preview(type)} in the state ${view.state}`,
   );
 }
-
-/**
- * Returns a warning if the kind's machine has no transition for the event. Even such an event
- * creates the entity, if it is the first for its key.
- */
-export async function unknownToKind(call: Call, kind: string): Promise<NoEffectError | null> {
-  const { type } = fieldsOf(call.event);
-  const reader = new InventoryReader(call.guest);
-  const { machines } = await reader.running(GLANCE);
-  const total = machines.find(({ machine }) => machine === `entity:${kind}`);
-  const types = (total && (await reader.chart(total, GLANCE)))?.edges.map(({ event }) => event);
-  // Actor logic that is not a state machine has no transitions in its chart, and accepts any event.
-  if (!types?.length || typeof type !== 'string' || types.some((each) => covers(each, type)))
-    return null;
-  const message = `${call.target} was created, but its machine has no event ${preview(type)}`;
-  return notTaken(call, message);
-}

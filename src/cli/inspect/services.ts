@@ -4,7 +4,6 @@ import { ClusterError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
 import {
   conditionOf,
-  isServiceFault,
   serviceFindingsIn,
   someNames,
 } from '../../operations/diagnosis/service-findings.ts';
@@ -48,9 +47,7 @@ export async function listServices(call: Call): Promise<void> {
   if (call.kind === '') printReplicas(call, services);
   else printMethods(call, services);
   for (const found of serviceFindingsIn({ services, groups: [] })) {
-    const problem = new ServiceTroubleError(serviceHeadline(found));
-    if (isServiceFault(found)) call.warn(problem);
-    else call.note(problem);
+    call.warn(new ServiceTroubleError(serviceHeadline(found)));
   }
 }
 
@@ -94,21 +91,19 @@ function selected<T extends { readonly name: string }>(
   throw new NotFoundError(`no ${what} is called ${name}`, `The nodes have ${names}.`);
 }
 
-/** Scripts rely on the columns and the statuses, so only a terminal shows the load in the table. */
-function printReplicas({ printer, around }: Call, services: readonly SurveyedService[]): void {
-  const isForPeople = around.stdout.isTTY === true && !printer.isJson;
+function printReplicas({ printer }: Call, services: readonly SurveyedService[]): void {
   const rows = services.flatMap(({ name: service, replicas, methods: all }) =>
     replicas.map(({ node, report }) => {
       const { calls, running, recentFailures, lastFailure, lastBug } = report ?? NOT_REPORTED;
-      const status = replicaStatusOf(report, isForPeople);
+      const status = report ? conditionOf(report) : 'unknown';
       const methods = all.flatMap(({ name, nodes }) => (nodes.includes(node) ? name : []));
       const counts = { calls, running, recentFailures };
       return { service, node, status, methods, ...counts, lastFailure, lastBug, ...loadOf(report) };
     }),
   );
   // Without load these columns are left out, so that the table fits in a narrow terminal.
-  const showsLoad = isForPeople && rows.some((row) => row.waiting || row.recentRefusals);
-  const showsStreams = isForPeople && rows.some((row) => row.streams);
+  const showsLoad = rows.some((row) => row.waiting || row.recentRefusals);
+  const showsStreams = rows.some((row) => row.streams);
   printer.list(
     rows,
     {
@@ -132,12 +127,6 @@ function printReplicas({ printer, around }: Call, services: readonly SurveyedSer
     // The line number is at the end of a location, so cutting it would lose the most useful part.
     ['service', 'node', 'last bug'],
   );
-}
-
-function replicaStatusOf(report: SurveyedReplica['report'], isForPeople: boolean): string {
-  if (report === null) return 'unknown';
-  if (isForPeople) return conditionOf(report);
-  return report.isFailing ? 'failing' : 'ok';
 }
 
 function loadOf(report: SurveyedReplica['report']) {

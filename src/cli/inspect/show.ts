@@ -5,7 +5,6 @@ import { isActorName } from '../../actors/names/entry.ts';
 import { entities } from '../../durable/entities.ts';
 import { limits } from '../../durable/limits.ts';
 import { storedHistory } from '../../durable/query/history.ts';
-import { fieldsOf } from '../../fields.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
 import { traceOf } from '../../inventory/job-trace.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
@@ -117,10 +116,7 @@ async function pausedIn({ guest, options }: Call): Promise<readonly string[]> {
   return all.flatMap(({ name, paused }) => (paused ? name : []));
 }
 
-/**
- * Counts the dead letters of an entity, up to `MAX_LETTERS`. The count is 0 on nodes of earlier
- * releases, which do not store dead letters.
- */
+/** Counts the dead letters of an entity, up to `MAX_LETTERS`. */
 async function lettersTo(
   { guest, options, warn }: Call,
   { machine, key }: FoundView,
@@ -132,8 +128,8 @@ async function lettersTo(
   const page = handle.deadLetters({ key, limit: MAX_LETTERS }, options);
   return page.then(
     ({ length }) => length,
-    (error: unknown) => {
-      if (fieldsOf(error).reason !== 'not_served') warn(new NotKnownError(null, [], [machine]));
+    () => {
+      warn(new NotKnownError(null, [], [machine]));
       return 0;
     },
   );

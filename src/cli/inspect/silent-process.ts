@@ -16,8 +16,8 @@ const SILENT_PROCESS = {
 
 /**
  * Like `connectFinding`, but after a timeout it tries the address again with plain TCP, because the
- * operating system accepts connections even for a frozen process. `mistake` stays `port_shut`,
- * since scripts compare it. `advice` replaces the remedy for an address at which nothing answers.
+ * operating system accepts connections even for a frozen process. Both cases are the mistake
+ * `port_shut`. `advice` replaces the remedy for an address at which nothing answers.
  */
 export async function probedFinding(
   at: string,

@@ -16,10 +16,7 @@ export interface Side {
   readonly label: string;
 }
 
-/**
- * Lists the leases that prevent the move: those of nodes that serve the kind, and those of nodes
- * whose release is too old to notice that a kind is being moved.
- */
+/** Lists the leases that prevent the move, which are those of nodes that serve the kind. */
 async function obstaclesIn({ database, label }: Side, { cluster, kind }: Subject) {
   const rows = await database.query(
     `select life, name, beat, ${database.columnSql('chartmesh_life', 'serves').value} as serves
@@ -28,18 +25,11 @@ async function obstaclesIn({ database, label }: Side, { cluster, kind }: Subject
   );
   return rows.flatMap(({ life = null, beat = null, name, serves: json }) => {
     const serves: readonly Served[] = JSON.parse(String(json));
-    const lease = (problem: string, hint: string) => {
-      const error = new MoveError(`the node ${name} ${problem} ${label}`, hint);
-      return [{ life, beat, leaseMs: leaseMsOf({ serves }), error }];
-    };
-    if (serves.some(({ knowsMoves }) => !knowsMoves)) {
-      const hint = 'Upgrade or stop it first: it could serve the kind from the wrong database.';
-      return lease('runs a release before 0.3.0 on', hint);
-    }
     // A node that has stopped serving a kind lists it in its lease with the version 0.
     if (!serves.some((each) => each.kind === kind && each.version > 0)) return [];
     const hint = 'Stop the kind on all nodes, and run the command again.';
-    return lease(`serves ${preview(kind)} from`, hint);
+    const error = new MoveError(`the node ${name} serves ${preview(kind)} from ${label}`, hint);
+    return [{ life, beat, leaseMs: leaseMsOf({ serves }), error }];
   });
 }
 

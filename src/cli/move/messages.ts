@@ -123,7 +123,7 @@ export async function outboundKinds(source: End, subject: Subject): Promise<read
   const outbound = new Set<string>();
   for (const { kind } of await source.session.waitingKinds()) {
     if (kind === subject.kind || isFeedKind(kind)) continue;
-    // A node of release 0.3.0 creates the shards of a moved kind again when it writes its lease.
+    // A store may still have shards of a moved kind, because release 0.3.0 created them again.
     if (!local.has(kind) || (await markIn(source, { ...subject, kind }))?.state === 'moved') {
       outbound.add(kind);
     }

@@ -13,8 +13,7 @@ export async function forgetRoom(call: Call, { ref, rooms }: RoomTarget): Promis
   if (flags.purge)
     throw new UsageError(`--purge applies only to entities, and ${target} is a room`);
   // Nodes let any guest delete rooms, so the command enforces `guestsMayManage` itself. It asks the
-  // node to stop an actor that does not exist, which in all releases needs that option and has no
-  // effect.
+  // node to stop an actor that does not exist, which needs that option and has no effect.
   await askNode(guest, await RoomHandle.ownerOf(ref, options), ['stop', NO_ACTOR], options);
   // Ignore a failed snapshot, because a room must be deletable even if its state cannot be sent.
   const state = await ref.snapshot(options).catch(() => null);

@@ -11,13 +11,7 @@ import type { Call, Command } from '../call/call.ts';
 import { orRoom } from '../call/room-target.ts';
 import { checkEntity, findEntity, findTarget, operatorOf, type Target } from '../call/targets.ts';
 import { ABORT_EVENT } from '../inspect/job-lines.ts';
-import {
-  droppedBy,
-  finishedEntity,
-  glance,
-  unknownToKind,
-  untakenByActor,
-} from '../inspect/no-effect.ts';
+import { droppedBy, untakenByActor } from '../inspect/no-effect.ts';
 import { entityEventIn } from '../terminal/events.ts';
 import { UsageError } from '../terminal/failures.ts';
 import { type Action, actOnMany, isMany, namingLines } from './many.ts';
@@ -35,13 +29,9 @@ export const ask: Command = {
     }
     const { ref, entity } = found;
     if (entity === undefined) return printer.value(await ref.ask(event, options));
-    // A finished entity replies with its output, so warn that the event did not run. With `--once`
-    // there is no warning, because the reply may be that of the first delivery.
-    const isOver = flags.once === undefined && (await glance(entity.ref)) === 'finished';
     printer.value(
       await entity.ref.ask(event, { ...options, once: flags.once, by: operatorOf(call) }),
     );
-    if (isOver) call.warn(finishedEntity(target));
   },
 };
 
@@ -53,11 +43,9 @@ export const send: Command = {
     const options = { ...call.options, once: flags.once, by: operatorOf(call) };
     if (isMany(call)) return sendToMany(call, options);
     const { deliver, entity } = await targetOf(call);
-    const isNew = entity !== undefined && (await glance(entity.ref)) === 'missing';
     let warning = entity ? null : await untakenByActor(call);
     try {
       await deliver(event, options);
-      if (isNew) warning = await unknownToKind(call, entity.ref.kind);
     } catch (error) {
       if (!isDropped(error)) throw error;
       warning = droppedBy(call, error);

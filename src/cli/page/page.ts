@@ -10,7 +10,7 @@ import { servePage } from './serve.ts';
 
 export const page: Command = {
   takes: [],
-  own: ['page'],
+  own: ['console'],
   run: async (call) => {
     const { guest, cluster, printer, env } = call;
     const { host, port, isOpened, mayManage } = call.page;

@@ -3,11 +3,9 @@ import type { AnyEventObject } from 'xstate';
 import { checkEvent } from '../../durable/entity/kind/event-checks.ts';
 import { thrownText } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
-import { FIXED } from '../../limits.ts';
+import { parseExactJson } from '../../support/json.ts';
 import { UsageError } from './failures.ts';
-import { positionOfMistake } from './json-position.ts';
-import { tokensOf } from './json-tokens.ts';
-import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
+import { decoded, type Input, readAll, readBytes } from './typed-text.ts';
 
 /**
  * Matches a bare event type, such as `pay`. A path such as `events/pay.json` does not match,
@@ -30,8 +28,13 @@ export async function textFor(argument: string, around: Around): Promise<string>
   const text = unquoted(argument);
   const source = sourceOf(argument);
   if (source === undefined) return text;
-  const bytes = text === '-' ? await readAll(around.stdin) : readBytes(text.slice(1));
-  return decodedWhole(bytes, source);
+  const bytes = await (text === '-' ? readAll(around.stdin, source) : readBytes(text.slice(1)));
+  const content = decoded(bytes);
+  if (content !== null) return content;
+  throw new UsageError(
+    `${source} is not encoded as UTF-8, nor as UTF-16 with a byte order mark`,
+    'Save it as UTF-8. Editors on Windows call their legacy encoding "ANSI".',
+  );
 }
 
 /** Removes surrounding single quotes, which cmd.exe passes to the program. */
@@ -95,66 +98,25 @@ export async function entityEventIn(argument: string, around: Around): Promise<A
 
 /** @throws UsageError */
 function readJson(given: string, what: string, example: string, source?: string): unknown {
-  const trimmed = given.trim();
+  // Leading line breaks stay, because the position in a syntax error counts them.
+  const whole = given.replace(/^\ufeff/, '').trimEnd();
   // Unescape `\"`. Windows PowerShell needs these backslashes, but later versions of PowerShell
   // pass them to the program.
-  const text = /^\{\s*\\"/.test(trimmed) ? trimmed.replace(/\\(["\\])/g, '$1') : trimmed;
-  checkShape(text, what);
-  let value: unknown;
+  const text = /^\s*\{\s*\\"/.test(whole) ? whole.replace(/\\(["\\])/g, '$1') : whole;
   try {
-    value = JSON.parse(text);
-  } catch {
-    // Lines and columns count the white space before the JSON, too.
-    const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
-    const position = positionOfMistake(indent + text);
+    return parseExactJson(text);
+  } catch (error) {
+    const { message } = error as Error;
+    if (!(error instanceof SyntaxError)) throw new UsageError(`${what} cannot be read: ${message}`);
     if (source !== undefined) {
       throw new UsageError(
-        `${what} in ${source} is not valid JSON. The error is at ${position}`,
+        `${what} in ${source} is not valid JSON: ${message}`,
         `Valid JSON looks like ${example}, with double quotes around names and strings.`,
       );
     }
     throw new UsageError(
-      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The error is at ${position}`,
+      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. ${message}`,
       "Windows shells remove the double quotes. On Windows, pass a file, such as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }
-  const rounded = [...tokensOf(text)].find(isRounded);
-  if (rounded === undefined) return value;
-  throw new UsageError(
-    `${what} has the number ${preview(rounded).slice(1, -1)}, which JavaScript would round to ${Number(rounded)}`,
-    'Write it as a string, in double quotes.',
-  );
-}
-
-/**
- * Refuses JSON that no node would decode, before it costs time and memory.
- *
- * @throws UsageError
- */
-function checkShape(json: string, what: string): void {
-  const { maxDecodeDepth, maxDecodeNodes } = FIXED;
-  let [depth, values] = [0, 0];
-  for (const token of tokensOf(json)) {
-    if (token === '[' || token === '{') depth += 1;
-    if (token === ']' || token === '}') depth -= 1;
-    if (token === ',' || token === ']' || token === '}') values += 1;
-    if (depth > maxDecodeDepth) {
-      throw new UsageError(
-        `${what} is nested deeper than the ${maxDecodeDepth} levels of a message`,
-      );
-    }
-    // The limit is doubled because `values` overcounts: the closing bracket of an empty list or
-    // object ends no value.
-    if (values > 2 * maxDecodeNodes) {
-      throw new UsageError(`${what} has more than the ${maxDecodeNodes} values of a message`);
-    }
-  }
-}
-
-function isRounded(token: string): boolean {
-  if (!/\d/.test(token)) return false;
-  const number = Number(token);
-  const [, integer] = /^(-?\d+)(?:\.0+)?$/.exec(token) ?? [];
-  if (integer === undefined) return !Number.isFinite(number);
-  return !Number.isSafeInteger(number) && String(number) !== integer;
 }

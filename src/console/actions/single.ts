@@ -119,14 +119,10 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : {};
 }
 
-/**
- * Whether the step's current call is the one that the user has seen. For an `askEntity` or a
- * `runEntity`, a missing key is accepted, because nodes and consoles of release 0.3.0 have none.
- */
+/** Whether the step's current call is the one that the user has seen. */
 function isShownCall({ steps, questions }: OpenWork, step: string, key: string | null): boolean {
-  const question = questions?.find(({ id }) => id === step);
-  if (question) return key === null || key === (question.idempotencyKey ?? key);
-  return key === (steps?.find(({ id }) => id === step)?.key ?? null);
+  const asked = questions?.find(({ id }) => id === step)?.idempotencyKey;
+  return key === (asked ?? steps?.find(({ id }) => id === step)?.key ?? null);
 }
 
 export async function send(call: Call, body: unknown): Promise<Outcome> {

@@ -7,7 +7,7 @@ export interface Batch {
   readonly keys: readonly string[];
   /** Those of `keys` whose steps wait for a permit. */
   readonly queued?: readonly string[];
-  /** How many of `keys` are entities that have not finished. Handlers up to 0.3.0 omit it. */
+  /** How many of `keys` are entities that have not finished. Missing for dead letters. */
   readonly unfinished?: number;
   readonly next: string | null;
 }

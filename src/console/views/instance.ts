@@ -45,7 +45,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
   if (!view) return { isMissing: true };
   const chart = await chartOf(call, total);
   const [stored, timeline, followed, rerun] = await Promise.all([
-    isEntity ? storedPartsOf(call, view, total) : null,
+    isEntity ? storedPartsOf(call, view) : null,
     view.history ? unquotedHistory({ ...call, place: asked }) : recentTimeline(chart, view),
     blockers.follow(`${kind}/${view.key}`, view),
     isEntity ? rerunOf(call, view) : undefined,
@@ -101,13 +101,11 @@ function statusOf({ status, halted, isUnreadable }: FoundView): Status {
 }
 
 /** What the inventory's view of an entity lacks: its output and its dead letters. */
-async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
-  // The counts may be unknown or old. Releases without `trouble` have no dead letters.
-  const mayHaveLetters = total.trouble !== undefined || total.total === null;
+async function storedPartsOf(call: Call, view: FoundView) {
   const { handle, key } = await entityIn(call);
   const [state, letters] = await Promise.all([
     statusOf(view) === 'done' ? handle.get(key).snapshot(QUICKLY) : undefined,
-    mayHaveLetters ? lettersOf(call, handle, { key, limit: MAX_LETTERS }) : [],
+    lettersOf(call, handle, { key, limit: MAX_LETTERS }),
   ]);
   const { isSecret } = call.world;
   return {
@@ -118,7 +116,7 @@ async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
 }
 
 function workOf(user: ConsoleUser, work: FollowedWork): Work {
-  const { id = work.name, entity, status, attempt, lastError, retryAt } = work;
+  const { id, entity, status, attempt, lastError, retryAt } = work;
   const name = logicName(work.name, id);
   const key = work.key ?? work.idempotencyKey ?? null;
   const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };

@@ -2,7 +2,6 @@
  * Decides what is a problem in the limits of steps. `doctor` words these findings in
  * `cli/inspect/doctor.ts`, and the console in `console/problems/pauses.ts`.
  */
-import { fieldsOf } from '../../fields.ts';
 import { PERMITS } from '../../limits/steps.ts';
 
 /** The limits, or the error that kept them from being read. */
@@ -32,10 +31,7 @@ export function limitFindingsIn<TLimit extends { readonly paused: Pause | null }
   limitsError: error,
   now,
 }: LimitListing<TLimit> & { readonly now: number }): readonly LimitFinding<TLimit>[] {
-  // The nodes of release 0.2.0 refuse the query with this reason. They have no pauses.
-  if (error !== undefined && fieldsOf(error).reason !== 'not_served') {
-    return [{ type: 'unknown_limits', error }];
-  }
+  if (error !== undefined) return [{ type: 'unknown_limits', error }];
   return limits.flatMap((limit) => {
     if (limit.paused === null) return [];
     const { until, by } = limit.paused;

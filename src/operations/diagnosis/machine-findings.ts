@@ -103,8 +103,7 @@ export function ownFindingsOf(
   machines: readonly MachineTotal[] = [],
 ): readonly MachineFinding[] {
   const { machine, trouble, failing = [], countedAt = null } = total;
-  // Nodes of earlier releases report only how many are halted.
-  const { halted = total.halted, unreadable = 0, causes = [], deadLetters = 0 } = trouble ?? {};
+  const { halted = 0, unreadable = 0, causes = [], deadLetters = 0 } = trouble ?? {};
   const { late = 0, lateSince = null, oldVersions = null } = trouble ?? {};
   const causesOf = (isUnreadable: boolean) =>
     causes.filter((cause) => cause.isUnreadable === isUnreadable);
@@ -185,7 +184,7 @@ export function isAboutCode(type: MachineFinding['type']): boolean {
 }
 
 function warningsOf({ machine, serving = [] }: MachineTotal): readonly MachineFinding[] {
-  return distinctWarnings(serving.flatMap(({ warnings = [] }) => warnings)).map((warning) => {
+  return distinctWarnings(serving.flatMap(({ warnings }) => warnings)).map((warning) => {
     const type = warning.code === 'ENTITIES_LEFT_BEHIND' ? 'left_behind' : 'not_durable';
     return { type, machine, ...warning };
   });
@@ -201,10 +200,8 @@ function differencesOf({ machine, serving = [] }: MachineTotal): readonly Machin
   const idle = groups.slice(1).flatMap(({ nodes }) => nodes);
   if (idle.length > 0)
     found.push({ type: 'versions_differ', machine, idle, versions: versions.join('; ') });
-  for (const feed of new Set(serving.flatMap(({ feeds = [] }) => feeds))) {
-    const nodes = serving
-      .filter(({ feeds }) => feeds?.includes(feed) === false)
-      .map(({ node }) => node);
+  for (const feed of new Set(serving.flatMap(({ feeds }) => feeds))) {
+    const nodes = serving.filter(({ feeds }) => !feeds.includes(feed)).map(({ node }) => node);
     if (nodes.length > 0) found.push({ type: 'feeds_differ', machine, feed, nodes });
   }
   return found;

@@ -92,11 +92,6 @@ export function remedyOf(found: ServiceFinding): string {
     : REMEDIES[found.trouble];
 }
 
-/** Whether the finding fails `--strict`. Scripts rely on it that the other two never have. */
-export function isServiceFault({ trouble }: ServiceFinding): boolean {
-  return trouble !== 'empty_group' && trouble !== 'overloaded_replica';
-}
-
 /** Whether the finding is only a consequence of an overload, which has its own finding. */
 export function isConsequence(found: ServiceFinding): boolean {
   return found.trouble === 'failing_replica' && found.isOverloaded === true;

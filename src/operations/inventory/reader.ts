@@ -193,7 +193,7 @@ export class InventoryReader {
       const able = (await this.#reach.nodes()).flatMap(({ nodeId }) =>
         outdated.includes(nodeId) ? [] : [nodeId],
       );
-      // A cursor is a time and a key in every release, so older nodes apply `notBefore`, too.
+      // A cursor is a time and a key, so it can express `notBefore`.
       const start = notBefore === undefined ? null : JSON.stringify([notBefore, '']);
       const request = requestFrom(cursors?.get('') ?? start);
       const { nodeId, answer } = await this.#first(request, able, options);
@@ -228,7 +228,6 @@ export class InventoryReader {
   async news(options?: AskOptions): Promise<readonly ClusterNews[]> {
     const all = (await this.#reach.nodes()).map(async (node) => {
       const asked = node.askService(['news'], options);
-      // Nodes of older releases have no news.
       const [now, items] = await asked.then(readNews).catch(() => [0, []] as const);
       const offset = this.#times.offsetOf(node.nodeId, now);
       return items.map((item) => ({ ...item, node: node.nodeId, at: item.at + offset }));

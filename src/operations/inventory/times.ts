@@ -66,7 +66,7 @@ export function countsLater(counts: MachineCounts, offset: number): MachineCount
 }
 
 export function totalsLater(totals: StoredTotals, offset: number): StoredTotals {
-  const trouble = totals.trouble && troubleLater(totals.trouble, offset);
+  const trouble = troubleLater(totals.trouble, offset);
   return { ...totals, trouble, states: statesLater(totals.states, offset) };
 }
 

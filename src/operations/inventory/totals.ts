@@ -1,8 +1,6 @@
 /** Adds up the counts of machine instances that the individual nodes report. */
 import { mergedFailing } from '../../inventory/failing-steps.ts';
-import { MAX_ROWS } from '../../inventory/instances.ts';
 import type { MachineCounts, ServedKind, StateCounts } from '../../inventory/inventory.ts';
-import { isStored } from '../../inventory/machine-id.ts';
 import {
   type StoredState,
   type StoredTotals,
@@ -46,10 +44,7 @@ export interface MachineTotal extends MachineCounts {
   readonly isCounting?: true;
   /** The number of entities that are halted or unreadable. */
   readonly halted: number;
-  /**
-   * The problems that were found in the store. Set only for entities, and only if the store has
-   * answered through a node whose release reports them.
-   */
+  /** The problems that were found in the store. Set only for entities whose store has answered. */
   readonly trouble?: StoredTrouble | undefined;
   /** The names of the indexed fields. Set under the same conditions as `trouble`. */
   readonly fields?: readonly string[] | undefined;
@@ -59,15 +54,15 @@ export interface MachineTotal extends MachineCounts {
   readonly shards: Readonly<Record<string, number>>;
   /** The nodes that have a `schedule` for the kind, by its pattern. Missing if there are none. */
   readonly schedules?: Readonly<Record<string, readonly NodeId[]>>;
-  /** How each node serves the kind. A node of 0.4.0 reports only its version. */
-  readonly serving?: readonly (Partial<ServedKind> & { readonly node: NodeId })[];
+  /** How each node serves the kind. */
+  readonly serving?: readonly (ServedKind & { readonly node: NodeId })[];
   /** The nodes that report this machine, those with its highest `version` first. */
   readonly nodes: readonly NodeId[];
 }
 
-/** The id of a kind's store. Nodes up to 0.6.0 report none, so their stores count as one. */
+/** The id of a kind's store. */
 export function storeOf({ serving }: MachineTotal): string {
-  return serving?.find(({ storeId }) => storeId !== undefined)?.storeId ?? '';
+  return serving?.[0]?.storeId ?? '';
 }
 
 /**
@@ -86,11 +81,11 @@ export function unservedOf(
 
 /**
  * Whether the number of stuck entities in a state is only a lower bound. A store examines a limited
- * number of entities, which on nodes of earlier releases is one page.
+ * number of entities.
  */
-export function isAtLeast({ machine, states }: MachineTotal, state: string): boolean {
-  const { count = 0, stuck = 0, isStuckCut = stuck >= MAX_ROWS } = states[state] ?? {};
-  return isStored(machine) && isStuckCut && stuck < count;
+export function isAtLeast({ states }: MachineTotal, state: string): boolean {
+  const { count = 0, stuck = 0, isStuckCut = false } = states[state] ?? {};
+  return isStuckCut && stuck < count;
 }
 
 /** Whether `total` is a lower bound, because a final state was counted only up to its cap. */
@@ -108,16 +103,10 @@ export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] 
   const totals = new Map<string, MachineTotal>();
   for (const { node, counts } of newestFirst(nodes)) {
     const present = totals.get(counts.machine);
-    const states = Object.entries(counts.states).map(([id, state]) => {
-      return [id, { ...state, stuck: declaredStuck(state) }];
-    });
-    const own = { ...counts, states: Object.fromEntries(states) };
-    const sum = present ? sumOf(present, own) : own;
+    const sum = present ? sumOf(present, counts) : counts;
     const all = [...(present?.nodes ?? []), node];
-    const { schedule, served, version = served?.version } = counts;
-    const serving = version !== undefined && {
-      serving: [...(present?.serving ?? []), { node, version, ...served }],
-    };
+    const { schedule, served } = counts;
+    const serving = served && { serving: [...(present?.serving ?? []), { node, ...served }] };
     const scheduled = schedule !== undefined && {
       schedules: joined(present?.schedules ?? {}, { [schedule]: [node] }, (a, b) => [...a, ...b]),
     };
@@ -140,17 +129,14 @@ export function outdatedIn(nodes: readonly NodeCounts[], machine: string): reado
   return serving.filter(({ counts }) => counts.version !== highest).map(({ node }) => node);
 }
 
-/** A node of an earlier release reports no version, and comes last. */
 function newestFirst(nodes: readonly NodeCounts[]) {
   return nodes
     .flatMap(({ node, machines }) => (machines ?? []).map((counts) => ({ node, counts })))
-    .sort((a, b) => byNewest(a.counts.served ?? a.counts, b.counts.served ?? b.counts));
+    .sort((a, b) => byNewest(a.counts.served, b.counts.served));
 }
 
-type Versions = Pick<MachineCounts, 'version'> & Pick<ServedKind, 'minorVersion'>;
-
-function byNewest(a: Versions, b: Versions): number {
-  return (b.version ?? 0) - (a.version ?? 0) || (b.minorVersion ?? 0) - (a.minorVersion ?? 0);
+function byNewest(a?: ServedKind, b?: ServedKind): number {
+  return (b?.version ?? 0) - (a?.version ?? 0) || (b?.minorVersion ?? 0) - (a?.minorVersion ?? 0);
 }
 
 export interface VersionGroup extends Pick<ServedKind, 'version' | 'minorVersion'> {
@@ -162,7 +148,7 @@ export function versionGroupsOf({
   serving = [],
 }: Pick<MachineTotal, 'serving'>): readonly VersionGroup[] {
   const groups = new Map<string, VersionGroup>();
-  for (const { node, version = 1, minorVersion = 0 } of serving) {
+  for (const { node, version, minorVersion = 0 } of serving) {
     const key = `${version}.${minorVersion}`;
     const nodes = [...(groups.get(key)?.nodes ?? []), node];
     groups.set(key, { version, ...(minorVersion && { minorVersion }), nodes });
@@ -178,8 +164,7 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
   if (stored === null) return { ...machine, total: null };
   const states = Object.entries(stored.states).map(([id, state]) => {
     const awake = machine.states[id];
-    const stuck = declaredStuck(state);
-    return [id, { ...state, stuck, usualMs: awake?.usualMs ?? state.usualMs ?? null }];
+    return [id, { ...state, usualMs: awake?.usualMs ?? state.usualMs ?? null }];
   });
   const { total, halted, shards, trouble, fields, sorts, queue } = stored;
   return {
@@ -187,19 +172,12 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
     total,
     halted,
     shards,
-    ...(trouble && { trouble, fields }),
+    trouble,
+    fields,
     ...(sorts && { sorts }),
     ...(queue && { queue }),
     states: Object.fromEntries(states),
   };
-}
-
-/**
- * The number of stuck instances, or 0 unless the state declares `stuckAfterMs`. Nodes up to 0.3.0
- * also report instances that merely stay longer than usual, which is only a guess.
- */
-function declaredStuck({ stuck, declaredMs }: Pick<StateCounts, 'stuck' | 'declaredMs'>): number {
-  return declaredMs === undefined ? 0 : stuck;
 }
 
 function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {

@@ -25,8 +25,10 @@ test.each([
   });
 });
 
-test('an unknown command that resembles no command gets no suggestion', async () => {
-  expect((await callProgram(['deploy'])).stderr).not.toContain('Did you mean');
+test('an unknown command that resembles no command is answered with the list of commands', async () => {
+  const { code, stderr } = await callProgram(['page']);
+  expect(code).toBe(2);
+  expect(stderr).toContain('there is no command page\nThe commands are members, console, ls, ');
 });
 
 test('an event argument is parsed as JSON, and a bare word is taken as the event type', () => {
@@ -52,8 +54,7 @@ test('a usage error exits with code 2 and says what is missing, before connectin
   expect(await mistake('ls', 'a', 'b', 'c')).toBe('chartmesh: usage: chartmesh ls [WHAT] [KIND]');
   expect(await mistake('show')).toBe('chartmesh: usage: chartmesh show KEY|NODE');
   expect(await mistake('console', '--port', '99999')).toContain('takes a number up to 65535');
-  expect(await mistake('page', '--port', '99999')).toContain('takes a number up to 65535');
-  expect(await mistake('members', '--port', '80')).toContain('are for the command page');
+  expect(await mistake('members', '--port', '80')).toContain('are for console');
   const seed = ['--seed', '127.0.0.1:4369'];
   expect(await mistake('members', ...seed, '--key', 'k')).toContain(
     'pass all of --cert, --key and --ca, or none',
@@ -62,12 +63,12 @@ test('a usage error exits with code 2 and says what is missing, before connectin
   expect(await mistake('members', '--seed', '127.0.0.1:99999')).toContain('seeds');
 });
 
-test('seeds and secret come from the arguments, or else from the environment', () => {
+test('seeds and secret come from the arguments, or else from the environment', async () => {
   const config = (args: readonly string[], env = {}) =>
     guestConfig(readArguments(['members', ...args]).values, env);
   const env = { CHARTMESH_SEEDS: 'a:1,b:2', CHARTMESH_SECRET: 'a secret' };
-  expect(config([], env)).toMatchObject({ seeds: 'a:1,b:2', clusterSecret: 'a secret' });
-  expect(config(['--seed', 'c:3', '--seed', 'd:4'], env).seeds).toEqual(['c:3', 'd:4']);
+  expect(await config([], env)).toMatchObject({ seeds: 'a:1,b:2', clusterSecret: 'a secret' });
+  expect((await config(['--seed', 'c:3', '--seed', 'd:4'], env)).seeds).toEqual(['c:3', 'd:4']);
 });
 
 test.each([
@@ -76,9 +77,9 @@ test.each([
   [['--timeout', '0.5'], 3_000],
   [['--timeout', '4.0001'], 4_001],
   [['--timeout', '1e9'], 2_147_483_647],
-])("with the arguments %j, the command's `joinTimeoutMs` is %s", (args, ms) => {
+])("with the arguments %j, the command's `joinTimeoutMs` is %s", async (args, ms) => {
   const { values } = readArguments(['members', '--store', 'a.db', ...args]);
-  expect(guestConfig(values, {}).joinTimeoutMs).toBe(ms);
+  expect((await guestConfig(values, {})).joinTimeoutMs).toBe(ms);
 });
 
 test('`--help` needs no cluster, and has no line over 100 columns', async () => {

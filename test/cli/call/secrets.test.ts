@@ -37,7 +37,7 @@ test.each([
     const args = ['watch', 'orders/o-1', '--json', ...more];
     expect(await run(args, { env, stdout: output, stderr: output })).toBe(0);
     expect(printed).toEqual([
-      `{"status":"active","value":"open","context":{"currency":"EUR","notes":1,${fields}}}\n`,
+      `{"status":"active","value":"open","context":{"currency":"EUR","notes":1,${fields}},"revision":1}\n`,
     ]);
   },
 );

@@ -4,8 +4,12 @@ import { nodeFinding } from '../../../src/cli/inspect/findings.ts';
 import { RELEASE } from '../../../src/inspect/diagnosis.ts';
 import { nodeFindingsIn } from '../../../src/operations/diagnosis/node-findings.ts';
 
+const QUIET = { hungPermits: [], longLeases: [], unreachedSeeds: [], flappingPeers: [] };
+
 const found = (...nodes: { id: string; release: string; aheadMs: number; errorMs?: number }[]) =>
-  nodeFindingsIn(nodes.map((node) => ({ errorMs: 0, troubles: [], storeLinks: [], ...node })))
+  nodeFindingsIn(
+    nodes.map((node) => ({ ...QUIET, errorMs: 0, troubles: [], storeLinks: [], ...node })),
+  )
     .flatMap((each) => nodeFinding(each) ?? [])
     .map(({ mistake, at, cause }) => [mistake, at, cause]);
 

@@ -75,9 +75,9 @@ test('`doctor` reports a very long pause of a limit that `retryAfterMs` has caus
 test('`pause --for` pauses a limit for the given duration, and refuses an invalid one', async () => {
   const { cli } = await mailer();
   expect((await cli('pause', 'mail', '--for', '90m')).stdout).toBe(
-    'the limit mail is paused for 90 min\n',
+    'the limit mail is paused for 1.5 h\n',
   );
-  expect((await cli('ls', 'limits', 'news')).stdout).toContain('for 89 min, by chartmesh:ada');
+  expect((await cli('ls', 'limits', 'news')).stdout).toContain('for 1.4 h, by chartmesh:ada');
   expect(await cli('pause', 'mail', '--for', 'long')).toMatchObject({ code: 2 });
 });
 

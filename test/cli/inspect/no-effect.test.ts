@@ -6,7 +6,6 @@ test.each([
   [['send', 'orders/open', 'shipp'], 'orders/open has dropped the event'],
   [['send', 'orders/open', 'package.json'], "write '@package.json'"],
   [['send', 'orders/sent', 'pay'], 'orders/sent has finished, and takes no events'],
-  [['ask', 'orders/sent', 'pay'], 'orders/sent has finished, and takes no events'],
   [['send', 'clerk', 'ship'], 'clerk takes no event "ship" in the state open'],
   [['ls', 'entities', '--state', 'payed'], 'The states are open, charging, paid, sent.'],
 ])(
@@ -26,10 +25,10 @@ test.each([
   },
 );
 
-test('`send` warns if it creates an entity whose machine does not have the event, and is silent for a handled event', async () => {
+test('`send` warns if the first event for a key has no transition, and is silent for a handled event', async () => {
   const { cli } = await openShop();
   expect((await cli('send', 'orders/o-1', 'shipp')).stderr).toContain(
-    'orders/o-1 was created, but its machine has no event "shipp"',
+    'orders/o-1 has dropped the event',
   );
   const quiet = { code: 0, stdout: '', stderr: '' };
   expect(await cli('send', 'orders/o-2', 'order:note', '--strict')).toEqual(quiet);

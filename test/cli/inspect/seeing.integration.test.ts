@@ -136,7 +136,7 @@ test('`ls dead-letters`, `resend` and `discard` list, redeliver and delete dead 
     '1 of 1 dead letter sent again\n',
   );
   await expect.poll(() => orders.get('o-3').snapshot()).toHaveProperty('value', 'sent');
-  expect(facts((await cli('ls', 'letters', '--json')).stdout)).toMatchObject([
+  expect(facts((await cli('ls', 'dead-letters', '--json')).stdout)).toMatchObject([
     { entity: 'orders/o-2' },
   ]);
   expect((await cli('discard', 'orders', '--yes')).stdout).toBe('1 of 1 dead letter discarded\n');

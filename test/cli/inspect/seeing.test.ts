@@ -42,8 +42,6 @@ test("the report of a kind's problems has one line per problem, and none for a f
     'Check its consumer. If the feed is no longer used, run: chartmesh drop-feed orders mail',
     'Its handler fails. The nodes that consume the feed log the error.',
   ]);
-  // A node of an earlier release reports only how many are halted.
-  expect(troublesIn([total], 0)[0]?.says).toBe('orders: 2 halted');
 });
 
 test('a `--where` value is searched as a string, and also as a number if it converts to one without loss', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { callInTerminal, callProgram } from '../../support/call-program.ts';
+import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { serveOverloaded, serveOverrunning } from '../../support/overloaded-replica.ts';
 import {
@@ -128,11 +128,12 @@ test('`doctor` points to occasional failures, and `ls services` shows a bug only
   ]);
 });
 
-test('`doctor` calls an overloaded replica overloaded, and exits with 0 even with `--strict`', async () => {
+test('`doctor` calls an overloaded replica overloaded, and exits with 1 only with `--strict`', async () => {
   const node = await LocalNode.start({ nodeName: 'a' });
   await serveOverloaded(node.cluster);
+  expect((await run(node, 'doctor')).code).toBe(0);
   expect(await run(node, 'doctor --strict')).toMatchObject({
-    code: 0,
+    code: 1,
     lines: [
       'service search: overloaded on a, in find',
       ' last seen 0 s ago; 2 waiting, 3 refused and 0 failed in the last 5 min',
@@ -147,49 +148,42 @@ test('`doctor` calls an overloaded replica overloaded, and exits with 0 even wit
   });
 });
 
-test('`ls services` shows waiting and refused calls in a terminal and in JSON, but a pipe keeps its columns', async () => {
+test('`ls services` shows an overload with the waiting and refused calls, and then fails --strict', async () => {
   const node = await LocalNode.start({ nodeName: 'a' });
   await serveOverloaded(node.cluster);
   expect(await run(node, 'ls services --strict')).toMatchObject({
-    code: 0,
-    lines: ['service node status methods calls running failed last bug', 'search a ok 2 6 1 0'],
+    code: 1,
+    lines: [
+      'service node status methods calls running waiting refused failed last bug',
+      'search a overloaded 2 6 1 2 3 0',
+    ],
     notes: ['chartmesh: service search: overloaded on a, in find', expect.any(String)],
   });
-  const { stdout } = await callInTerminal('ls', 'services', '--seed', node.id);
-  expect(stdout.replace(/ +/g, ' ').split('\n')).toEqual([
-    'service node status methods calls running waiting refused failed last bug',
-    `search ${node.id} overloaded 2 6 1 2 3 0`,
-    '',
-  ]);
   expect(JSON.parse((await run(node, 'ls services --json')).lines[0] ?? '')).toMatchObject({
-    status: 'ok',
+    status: 'overloaded',
     waiting: 2,
     recentRefusals: 3,
     overloads: [{ method: 'find', cause: 'overloaded' }],
   });
 });
 
-test('`ls services` shows open streams in a terminal and in JSON, but a pipe keeps its columns', async () => {
+test('`ls services` has a column for streams only while some are open', async () => {
   const node = await LocalNode.start({ nodeName: 'a' });
   const streams = await openStreams(node.cluster);
-  const inTerminal = async () => {
-    const { stdout } = await callInTerminal('ls', 'services', '--seed', node.id);
-    return stdout.replace(node.id, 'a').replace(/ +/g, ' ').trim().split('\n');
-  };
+  const table = async () => (await run(node, 'ls services')).lines;
   const plain = 'service node status methods calls running failed last bug';
-  expect(await inTerminal()).toEqual([
+  expect(await table()).toEqual([
     'service node status methods calls running streams failed last bug',
     'news a ok 2 3 3 2 0',
   ]);
-  expect((await run(node, 'ls services')).lines).toEqual([plain, 'news a ok 2 3 3 0']);
   const { lines } = await run(node, 'ls services --json');
   expect(JSON.parse(lines[0] ?? '')).toMatchObject({ running: 3, streams: 2 });
 
   for (const stream of streams) await stream.return();
-  await expect.poll(inTerminal).toEqual([plain, 'news a ok 2 3 1 0']);
+  await expect.poll(table).toEqual([plain, 'news a ok 2 3 1 0']);
 });
 
-test('if calls outlast their callers, `doctor` advises `concurrency`, and scripts still see a failing replica', async () => {
+test('if calls outlast their callers, `doctor` advises `concurrency`, and --json also reports a failing replica', async () => {
   const node = await LocalNode.start({ nodeName: 'a' });
   await serveOverrunning(node.cluster);
   expect(await run(node, 'doctor --strict')).toMatchObject({
@@ -231,13 +225,13 @@ test('`doctor` sums the calls of a missing service or method over all callers, u
   expect((await run(web, 'doctor --strict')).code).toBe(0);
 });
 
-test('an empty group that is asked is reported, but never changes an exit code', async () => {
+test('an empty group that is asked is reported, and fails `doctor --strict`', async () => {
   const { web } = await startServiceNodes();
   await joinGroups(web.cluster, 'audit\u001b[2J');
   await expect(web.cluster.actors.group('pricing').ask(1)).rejects.toThrow();
   const { code, lines } = await run(web, 'doctor --strict');
-  expect(code).toBe(0);
-  expect(lines.at(-1)).toMatch(/^no problem found/);
+  expect(code).toBe(1);
+  expect(lines.at(-1)).toMatch(/^no problem in the nodes/);
   expect(lines.slice(0, 2)).toEqual([
     'group pricing: asks find no member',
     ' 1 failed, the last 0 s ago, from web',

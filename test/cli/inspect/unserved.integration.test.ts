@@ -77,20 +77,20 @@ describeSqlite('when no node serves a kind of jobs', () => {
       expect(ls.stderr.split('\n')).toEqual([`chartmesh: ${says}`, ...rest, '']);
       const doctor = await cli('doctor', '--strict');
       expect(doctor.stdout.split('\n').slice(0, -2)).toEqual([says, ...rest]);
-      expect([ls.code, doctor.code]).toEqual([Number(isServed), 1]);
+      expect([ls.code, doctor.code]).toEqual([1, 1]);
       expect((await cli('ls', '--json')).stderr.match(/"unserved"/g)).toHaveLength(3);
       expect((await cli('doctor', '--json')).stdout.match(/"unserved"/g)).toHaveLength(3);
     },
   );
 
-  test('and with no node running, `ls --strict` reports overdue jobs of a never-served kind but exits with 0', async () => {
+  test('and with no node running, `ls --strict` reports overdue jobs of a never-served kind, and exits with 1', async () => {
     const { api, cli, file } = await apiWith('mails');
     await api.cluster.stop();
     const database = await openDatabase(file);
     database.exec('update chartmesh_inbox set at = at - 120000');
     database.close();
     expect(await cli('ls', '--strict')).toMatchObject({
-      code: 0,
+      code: 1,
       stderr: expect.stringContaining('mails: 1 with a delay or message that is overdue'),
     });
   });

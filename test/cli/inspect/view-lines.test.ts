@@ -8,7 +8,14 @@ const view: InstanceView = {
   ...{ status: 'active', isAwake: false, states: {}, context: undefined, hasAllSteps: true },
   ...{ delays: [], invocations: [], events: [], steps: [] },
 };
-const ASKING = { name: 'hold', status: 'asking', attempt: 1, lastError: null, retryAt: null };
+const ASKING = {
+  id: 'hold',
+  name: 'hold',
+  status: 'asking',
+  attempt: 1,
+  lastError: null,
+  retryAt: null,
+};
 
 test.each<[string, AwaitedEntity, boolean]>([
   [

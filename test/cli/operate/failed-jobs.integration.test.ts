@@ -156,14 +156,12 @@ test('the console groups failed jobs by cause, and can retry a group or a single
   ]);
   const place = (await problems())[0]?.place ?? {};
   const body = { ...(await ops.api<Batch>('keys', place)), failed: true };
-  expect(await ops.api('retry-many-failed', place, { body })).toMatchObject({ done: 2 });
+  expect(await ops.api('retry-many', place, { body })).toMatchObject({ done: 2 });
   const job = (key: string) => ({ machine: FAILED.machine, key });
   expect((await ops.view<InstanceView>('instance', job('f3'))).failure).toBe(
     'dial: 401 on [hidden]',
   );
-  expect(await ops.api('retry-failed', job('f3'), { body })).toEqual({});
-  expect(JSON.stringify(await ops.api('retry-failed', job('f4'), { body }))).toContain(
-    'atMostOnce',
-  );
+  expect(await ops.api('retry', job('f3'), { body })).toEqual({});
+  expect(JSON.stringify(await ops.api('retry', job('f4'), { body }))).toContain('atMostOnce');
   await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
 });

@@ -4,7 +4,7 @@ import type { InstanceView, MachineView } from '../../../src/console/protocol/vi
 import { defineKind, entities, limits, memoryStore } from '../../../src/durable/index.ts';
 import { limit, type StepArgs, sequence } from '../../../src/machine.ts';
 import { consoleOf } from '../../console/client.ts';
-import { callInTerminal, callProgram } from '../../support/call-program.ts';
+import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
 const HOUR = 3_600_000;
@@ -129,19 +129,19 @@ test('the console reports the jobs that continue after a cancel, and shows their
   });
 });
 
-test('`retry --now` for one job says what it did in a terminal, and stays silent in a pipe', async () => {
-  const { node, cli } = await started();
-  const typed = await callInTerminal('retry', 'mails/m1', '--now', '--seed', node.id);
-  expect(typed.stdout).toMatch(/^The next attempt of mails\/m1 is queued/);
-  expect(await cli('retry', 'mails/m2', '--now')).toEqual({ code: 0, stdout: '', stderr: '' });
+test('`retry --now` for one job says what it did, except with --json', async () => {
+  const { cli } = await started();
+  const { stdout } = await cli('retry', 'mails/m1', '--now');
+  expect(stdout).toMatch(/^The next attempt of mails\/m1 is queued/);
+  const asJson = await cli('retry', 'mails/m2', '--now', '--json');
+  expect(asJson).toEqual({ code: 0, stdout: '', stderr: '' });
 });
 
-test('delayed jobs are listed with their due times in a terminal, in JSON and in the console, but not in a pipe', async () => {
-  const { node, mails, cli, ops } = await started();
+test('delayed jobs are listed with their due times in the table, in JSON and in the console', async () => {
+  const { mails, cli, ops } = await started();
   const due = (await mails.get('m1').snapshot())?.steps?.[0]?.retryAt;
   const list = ['ls', 'entities', 'mails', '--status', 'delayed', '--key-prefix', 'm1'];
-  expect((await callInTerminal(...list, '--seed', node.id)).stdout).toMatch(/ in \d+ (min|h)/);
-  expect((await cli(...list)).stdout).not.toMatch(/ in \d/);
+  expect((await cli(...list)).stdout).toMatch(/ in [\d.]+ (min|h)/);
   const near = expect.closeTo(Number(due), -4);
   expect(JSON.parse((await cli(...list, '--json')).stdout).due).toEqual(near);
   for (const filter of [{}, { status: 'delayed' }, { sort: '@age' }]) {

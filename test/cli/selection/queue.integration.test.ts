@@ -245,7 +245,7 @@ describeSqlite('a job queue', () => {
       stdout: expect.stringMatching(/entity:scans\s+scan\s+3/),
       stderr: expect.stringContaining('no node serves them (2 queued, 1 new in the inbox)'),
     };
-    expect(await cli('ls', '--strict')).toMatchObject(shown);
+    expect(await cli('ls', '--strict')).toMatchObject({ ...shown, code: 1 });
     expect(await listed('scans', '--status', 'queued')).toEqual(['ab', 'c']);
     expect(await listed('--halted')).toBeNull();
     const { stdout } = await cli('ls', 'entities', 'scans', '--halted');

@@ -60,10 +60,10 @@ test.each([
   expect(await stateOf('o-0')).toBeDefined();
 });
 
-test('`ls` with a repeated filter warns, and keeps its exit code', async () => {
+test('`ls` with a repeated filter is refused', async () => {
   const { cli } = await openShop();
   expect(await cli('ls', 'entities', '--state', 'paid', '--state', 'open')).toMatchObject({
-    code: 0,
+    code: 2,
     stderr: expect.stringContaining('--state is given more than once'),
   });
 });
@@ -130,7 +130,7 @@ test('`doctor` reports messages for a misspelt kind', async () => {
 test.each([
   [['ls', 'entities'], 0],
   [['ls', 'entities', '--strict'], 1],
-  [['ls', 'letters'], 0],
+  [['ls', 'dead-letters'], 0],
   [['retry', '--halted', '--yes'], 0],
   [['ls', 'entities', 'claims'], 1],
   [['retry', 'claims', '--halted', '--yes'], 1],

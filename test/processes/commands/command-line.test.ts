@@ -163,8 +163,8 @@ describe('the command line, with a cluster of three processes:', () => {
       expect(await json('ask', 'shelf', 'box')).toEqual({ ...nothing, stdout: '{"kg":2}\n' });
     });
 
-    test.each(['console', 'page'])('`%s` prints its address', async (command) => {
-      const page = new Program([PROGRAM, command, '--json', '--port', '0', '--no-open'], {
+    test('`console` prints its address', async () => {
+      const page = new Program([PROGRAM, 'console', '--json', '--port', '0', '--no-open'], {
         env: { ...process.env, ...env() },
       });
       onTestFinished(() => page.dispose());

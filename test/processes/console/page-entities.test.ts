@@ -118,7 +118,7 @@ describeBrowser('the console with 100,000 entities', () => {
     await session.close();
 
     const seeds = Array.from({ length: 5 }, () => cluster.getLocalNodeId()).join();
-    const page = new Program([PROGRAM, 'page', '--seed', seeds, '--port', '0', '--no-open']);
+    const page = new Program([PROGRAM, 'console', '--seed', seeds, '--port', '0', '--no-open']);
     ends.push(async () => page.dispose());
     [address = ''] = await page.until(/http:\S+/);
     browser = await openBrowser();

@@ -1,4 +1,4 @@
-/** `chartmesh page` in a browser, with a cluster of three processes. */
+/** `chartmesh console` in a browser, with a cluster of three processes. */
 
 import { fileURLToPath } from 'node:url';
 import type { Browser } from 'playwright-core';
@@ -42,7 +42,7 @@ const parcel = setup({ delays: { long: 600_000 } }).createMachine({
   },
 });
 
-describeBrowser('the console of `chartmesh page` in a browser', () => {
+describeBrowser('the console of `chartmesh console` in a browser', () => {
   const ends: (() => Promise<unknown>)[] = [];
   let a: ActorEnd;
   let first: Ref | undefined;
@@ -68,7 +68,7 @@ describeBrowser('the console of `chartmesh page` in a browser', () => {
     );
     [first] = refs;
     first?.send({ type: 'packed' });
-    const page = new Program([PROGRAM, 'page', '--seed', a.id, '--port', '0', '--no-open']);
+    const page = new Program([PROGRAM, 'console', '--seed', a.id, '--port', '0', '--no-open']);
     ends.push(async () => page.dispose());
     [address = ''] = await page.until(/http:\S+/);
     browser = await openBrowser();
@@ -88,9 +88,8 @@ describeBrowser('the console of `chartmesh page` in a browser', () => {
     return page;
   }
 
-  test('shows how many actors are in each state of a machine, and redirects a URL in the format of 0.2.0', async () => {
-    const page = await open('#machine=actor%3Aparcel');
-    expect(page.url()).toBe(address + PARCELS);
+  test('shows how many actors are in each state of a machine', async () => {
+    const page = await open(PARCELS);
     await expect.poll(() => textsOf(page, '.facts')).toEqual(['3 running on 2 nodes']);
     for (const name of ['packing, 2 here', 'road › driving, 1 here', 'searching, 0 here']) {
       await page.getByRole('link', { name }).waitFor();

@@ -54,7 +54,7 @@ async function outage(name: string, count: number) {
     return { code: await program.exit(), text: program.log };
   };
   const open = async (path: string) => {
-    const [address = ''] = await start('page', '--port', '0', '--no-open', '--manage').until(
+    const [address = ''] = await start('console', '--port', '0', '--no-open', '--manage').until(
       /http:\S+/,
     );
     const browser = await openBrowser();

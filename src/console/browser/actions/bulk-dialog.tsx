@@ -10,7 +10,6 @@ import type { Place } from '../../protocol/place.ts';
 import { get, post } from '../parts/requests.ts';
 import { messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
-import { routeFor } from './fields.tsx';
 
 /**
  * The most keys that the browser holds for one action. The command line accepts ten times as many.
@@ -60,7 +59,7 @@ export function BulkDialog(props: Props) {
     try {
       for (let batch = left[0]; batch && isOpen.current; batch = left[0]) {
         const body = { ...options, after: batch.after, keys: batch.keys };
-        const part = await post<BatchResult>(routeFor(routes[1], body), place, body);
+        const part = await post<BatchResult>(routes[1], place, body);
         left.shift();
         setResult((known = NOTHING) => sumOf(known, part));
       }
@@ -108,12 +107,6 @@ function useBatches({ place, routes, batches: given }: Props, isOpen: { current:
       const found: Batch[] = [];
       for (let after: string | undefined; isOpen.current; ) {
         const batch = await get<Batch>(routes[0], { ...place, after });
-        // During a deploy, a process of an older release may answer, and ignore the newer filters.
-        if (routes[0] === 'keys' && batch.unfinished === undefined) {
-          throw new Error(
-            'A process of an older release has answered. Try again after the deploy.',
-          );
-        }
         found.push(batch);
         if (totalOf(found) > MAX_SELECTED) {
           throw new Error(`More than ${number(MAX_SELECTED)} match. Narrow the filter.`);

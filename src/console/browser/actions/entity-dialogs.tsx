@@ -20,7 +20,6 @@ import {
   RetryFields,
   RunNowNote,
   retryOptions,
-  routeFor,
 } from './fields.tsx';
 
 export interface Entity {
@@ -38,11 +37,7 @@ async function act(route: string, { kind, key }: Entity, body: object, report: s
 export const labelOf = ({ name, id }: Work): string => (id === name ? name : `${name} (${id})`);
 
 async function retry(entity: Entity, body: object) {
-  const outcome = await post<Outcome>(
-    routeFor('retry', body),
-    entityAt(entity.kind, entity.key),
-    body,
-  );
+  const outcome = await post<Outcome>('retry', entityAt(entity.kind, entity.key), body);
   // A remark means that the entity has halted again. Throwing it keeps the dialog open with that
   // message.
   if (outcome.remark !== undefined) throw new Error(outcome.remark);

@@ -25,7 +25,7 @@ const OUTPUT_CHOICES = [
   ],
 ] as const;
 
-/** A retry without `outputs`, which is the only one that a node of 0.5.0 accepts. */
+/** A retry without `outputs`. */
 const NO_CHOICE = [
   'try',
   'Try the output first',
@@ -50,13 +50,6 @@ export const retryOptions = (fields: Fields) => ({
     outputs: fields('outputs'),
   }),
 });
-
-/**
- * Appends the newer options to the name of the route, as in `retry-failed`. During a deploy, an
- * older handler then refuses the request instead of ignoring those options.
- */
-export const routeFor = (route: string, body: object) =>
-  [route, ...['outputs', 'failed'].filter((option) => option in body)].join('-');
 
 const WAIT = [
   'wait',

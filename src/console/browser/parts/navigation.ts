@@ -2,7 +2,7 @@
  * Client-side routing: keeps the current view and its parameters (a `Place`) in the address bar.
  */
 import { useEffect, useState } from 'preact/hooks';
-import { addressOf, type Place, placeAt, placeInQuery } from '../../protocol/place.ts';
+import { addressOf, type Place, placeAt } from '../../protocol/place.ts';
 
 export const BASE = document.documentElement.dataset.base ?? '';
 
@@ -17,10 +17,6 @@ export function go(target: Place | string, { replaces = false } = {}): void {
 }
 
 function currentPlace(): Place {
-  // Up to 0.2.0, `chartmesh page` kept the view's parameters in the URL's fragment, so convert such
-  // bookmarks.
-  const bookmarked = placeInQuery(new URLSearchParams(location.hash.slice(1)));
-  if (bookmarked.machine) history.replaceState(null, '', href(bookmarked));
   return placeAt(location.pathname.slice(BASE.length), new URLSearchParams(location.search)) ?? {};
 }
 

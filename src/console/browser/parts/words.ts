@@ -1,5 +1,6 @@
 /** Formats numbers, times and names. */
 import { elapsedText } from '../../../support/durations.ts';
+import { parseExactJson } from '../../../support/json.ts';
 import { counted } from '../../../support/plurals.ts';
 import { quoted } from '../../../support/shell.ts';
 
@@ -70,12 +71,7 @@ export function commandFor({ machine, key, nodeName, status }: Target): string |
  */
 export function parseJson(text: string, what: string): unknown {
   try {
-    return JSON.parse(text, (_, value: unknown) => {
-      if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
-        throw new RangeError('a long integer would be rounded, so write it as a string');
-      }
-      return value;
-    });
+    return parseExactJson(text);
   } catch (error) {
     throw new Error(`${what} cannot be read as JSON: ${messageOf(error)}`);
   }

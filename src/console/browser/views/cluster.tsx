@@ -100,10 +100,7 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
 
 /** The kinds that are the same on all nodes are collapsed, so that a deploy stands out. */
 function Kinds({ node, kinds }: { node: string; kinds: readonly NodeKind[] }) {
-  // During a deploy, a handler of an earlier release may answer, without `differs` and the events.
-  const notable = kinds.filter(
-    (each) => each.differs || each.isOlder || each.missingEvents?.length,
-  );
+  const notable = kinds.filter((each) => each.differs || each.missingEvents.length > 0);
   const others = kinds.filter((each) => !notable.includes(each));
   return (
     <>
@@ -128,7 +125,7 @@ function Kinds({ node, kinds }: { node: string; kinds: readonly NodeKind[] }) {
   );
 }
 
-function Kind({ kind, version, minorVersion, isOlder, missingEvents = [] }: NodeKind) {
+function Kind({ kind, version, minorVersion, isOlder, missingEvents }: NodeKind) {
   const name = version === null ? kind : `${kind} v${versionText(version, minorVersion)}`;
   const lacks = missingEvents.length;
   if (!isOlder && lacks === 0) return <li>{name}</li>;

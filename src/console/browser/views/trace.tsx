@@ -13,8 +13,8 @@ export function TraceCard({ trace }: { trace: Trace }) {
           <Icon name="clock" />
           {createdAt === null ? (
             <div class="soft">
-              Earlier attempts are unknown, because release 0.7.0 or an earlier one has written or
-              serves this job.
+              Earlier attempts are unknown, because release 0.7.0 or an earlier one has written this
+              job.
             </div>
           ) : (
             <>

@@ -30,7 +30,7 @@ test.each([
 
 test.each([
   ['{ id: 1 }', 'The changes cannot be read as JSON'],
-  ['{ "id": 12345678901234567890 }', 'a long integer would be rounded'],
+  ['{ "id": 12345678901234567890 }', 'so large that it would be rounded'],
   ['[1]', 'The changes must be a JSON object'],
 ])('the console refuses the typed changes %s with an explanation', (text, message) => {
   expect(() => parseObject(text, 'The changes')).toThrow(message);

@@ -15,6 +15,7 @@ export type Release =
 
 export declare const COMMITS: Readonly<Record<Release, string>>;
 export declare const RELEASES: readonly Release[];
+export declare const LAST_RELEASE: Release;
 export declare function releaseFolder(release: Release, checkout?: string): string;
 export declare function releaseProblem(release: Release, checkout?: string): string | null;
 export declare function buildRelease(release: Release): void;

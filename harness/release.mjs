@@ -29,21 +29,22 @@ export const COMMITS = {
   '1.2.0': '1719fe30858948c3c44e8bf06240ed587139b516',
   '1.3.0': 'be155f649fc2a7b2d8ca300cd72bc139396fb63e',
 };
-/** The build reads these files; the tests use the examples and their expected output. */
+/** The build reads these files. */
 const PARTS = [
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
   ...['src', 'scripts/build.mjs'],
-  ...['examples', 'test/examples/examples.test.ts'],
 ];
 /** The build also reads one of these files. It has the first path in releases up to 0.7.0. */
 const BUILT_PARTS = ['campaigns/support/parts.ts', 'harness/parts.ts'];
-/** Further programs that the tests use: those of the manual, and those that only compile. */
-const PROGRAMS = ['docs', 'test/types'];
+/** The programs of the last release, which the tests run with today's package. */
+const PROGRAMS = ['docs', 'examples', 'test/examples/examples.test.ts', 'test/types'];
 /** Packages of the build; the release imports others. */
 const BUILD_TOOLS = ['esbuild', 'typescript', '@types/node'];
 
 /** Oldest first. */
 export const RELEASES = Object.keys(COMMITS);
+/** The only release whose nodes are promised to run beside today's, and the baseline of speed. */
+export const LAST_RELEASE = RELEASES.at(-1);
 
 export function releaseFolder(release, checkout = ROOT) {
   return join(checkout, '.tmp', `release-${release}`);
@@ -72,9 +73,8 @@ export function buildRelease(release) {
   const fresh = `${folder}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const hasPrograms = RELEASES.indexOf(release) >= RELEASES.indexOf('0.2.0');
     const built = git(ROOT, 'ls-tree', '--name-only', COMMITS[release], ...BUILT_PARTS);
-    const parts = [...PARTS, String(built).trim(), ...(hasPrograms ? PROGRAMS : [])];
+    const parts = [...PARTS, String(built).trim(), ...(release === LAST_RELEASE ? PROGRAMS : [])];
     const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...parts);
     execFileSync('tar', ['-x', '-C', fresh], { input: archive });
     provideModules(fresh);

@@ -1,25 +1,17 @@
-/** Nodes of each release and nodes of today's build form one cluster. */
+/** Nodes of the last release and nodes of today's build form one cluster. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Envelope, meshTransport } from '../../src/entries/sharding.ts';
-import {
-  type ClusterConfig,
-  type ClusterEvent,
-  createGuest,
-  NodeId,
-  type Ref,
-} from '../../src/index.ts';
+import { type ClusterConfig, type ClusterEvent, createGuest, type Ref } from '../../src/index.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
-import { callProgram } from '../support/call-program.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort } from '../support/free-port.ts';
-import { Insider } from '../support/insider.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Collected } from '../support/telemetry.ts';
 import { type Build, Member, type StartedMember } from './member.ts';
-import { describeRelease, describeReleases } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 /** Nodes send these message types only after messages were lost, or to split a large message. */
 const RARE_MESSAGES = [
@@ -47,13 +39,10 @@ const start = async (build: Build, config: ClusterConfig) => {
 const killAll = () => Promise.all(started.splice(0).map((member) => member.kill()));
 afterAll(killAll);
 
-// The release gate covers releases both older and newer than 0.1.0-b.
-describeReleases('clusters with nodes of release', testClusters);
-
-function testClusters(release: Release): void {
+describeLastRelease('clusters with nodes of release', () => {
   const orders: readonly (readonly [first: Build, second: Build])[] = [
-    [release, 'today'],
-    ['today', release],
+    [LAST_RELEASE, 'today'],
+    ['today', LAST_RELEASE],
   ];
 
   describe.each(orders)(
@@ -89,50 +78,12 @@ function testClusters(release: Release): void {
         expect(await b.run(({ cluster }, id) => cluster.ping(id), a.id)).toBe(true);
       });
 
-      // Release 0.1.0-a does not support guests.
-      if (release === '0.1.0-a') {
-        test('a guest avoids nodes that would mistake it for a member, and uses the others', async () => {
-          const [older, newer] = first === release ? [a, b] : [b, a];
-          const refused = createGuest({ seeds: older.id, clusterSecret: SECRET });
-          await expect(refused).rejects.toMatchObject({
-            code: 'CONNECT_FAILED',
-            reason: 'version',
-          });
-          const guest = await createGuest({ seeds: newer.id, clusterSecret: SECRET });
-          expect(guest.getConnectedNodes().map(({ id }) => id)).toEqual([newer.id]);
-          expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
-          await expect(guest.connect(older.id)).rejects.toMatchObject({ reason: 'version' });
-          const members = [a, b, c, d].map((member) =>
-            member.run(({ cluster }) => cluster.getNodes().length),
-          );
-          expect(await Promise.all(members)).toEqual([3, 3, 3, 3]);
-          await guest.stop();
-        });
-
-        test('`chartmesh doctor` names the nodes that still run the old release', async () => {
-          const [newer, older] = first === release ? [b, [a, c]] : [a, [b, d]];
-          const env = { CHARTMESH_SECRET: SECRET };
-          const called = await callProgram(['doctor', '--json', '--seed', newer.id], env);
-          expect(called).toMatchObject({ code: 1, stderr: '' });
-          const lines = called.stdout
-            .trimEnd()
-            .split('\n')
-            .map((line) => JSON.parse(line));
-          const found = lines.map(({ at, mistake, unencryptedLinks }) =>
-            unencryptedLinks ? ['unencrypted', ...unencryptedLinks.sort()] : [mistake, at],
-          );
-          const ids = older.map(({ id }) => id);
-          const links = ['unencrypted', ...ids];
-          expect(found.sort()).toEqual([...ids.map((id) => ['release', id]), links, links]);
-        });
-      } else {
-        test('a guest uses the nodes of both builds', async () => {
-          const guest = await createGuest({ seeds: a.id, clusterSecret: SECRET });
-          onTestFinished(() => guest.stop());
-          expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
-          expect(await Promise.all([guest.ping(a.id), guest.ping(b.id)])).toEqual([true, true]);
-        });
-      }
+      test('a guest uses the nodes of both builds', async () => {
+        const guest = await createGuest({ seeds: a.id, clusterSecret: SECRET });
+        onTestFinished(() => guest.stop());
+        expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
+        expect(await Promise.all([guest.ping(a.id), guest.ping(b.id)])).toEqual([true, true]);
+      });
 
       test('a node with another secret is refused', async () => {
         const stranger = await start(second, {
@@ -158,23 +109,37 @@ function testClusters(release: Release): void {
         expect(await answer).toEqual(values);
       });
 
-      test('a string that ends in half an emoji arrives intact, except that sending it to release 0.1.0-a is refused', async () => {
-        const cut = 'cut 😀'.slice(0, -1);
-        const asked = [a, b].map(({ id }) =>
-          (first === 'today' ? a : b).run(
-            async ({ actors }, on, text) => {
-              const ref = await actors.spawn('echo', { on });
-              const answer = await ref.ask({ text }).catch(({ path }) => path);
-              return [answer, await ref.ask('more')];
-            },
-            ...([id, cut] as const),
-          ),
+      test('a string that ends in half an emoji arrives intact', async () => {
+        const answer = b.run(
+          async ({ actors }, on, text) => (await actors.spawn('echo', { on })).ask({ text }),
+          ...([a.id, 'cut \ud83d'] as const),
         );
-        const answers = [
-          [release === '0.1.0-a' ? 'text' : { text: cut }, 'more'],
-          [{ text: cut }, 'more'],
-        ];
-        expect(await Promise.all(asked)).toEqual(first === release ? answers : answers.reverse());
+        expect(await answer).toEqual({ text: 'cut \ud83d' });
+      });
+
+      test('an actor on the other build reaches an entity through a reference in a message', async () => {
+        await a.run(({ actors }) => {
+          actors.behaviors.register('courier', ({ to }: { to: Ref }) => {
+            to.send({ type: 'add', by: 1 });
+            return to.ask({ type: 'add', by: 2 });
+          });
+        });
+        const count = b.run(async ({ cluster, actors, durable, counter }, on) => {
+          const input = () => ({ from: 4 });
+          const kind = durable.defineKind({ name: 'counters', machine: counter, input });
+          const counters = durable.entities(cluster, kind, { store: durable.memoryStore() });
+          await counters.started;
+          return (await actors.spawn('courier', { on })).ask({ to: counters.get('a') });
+        }, a.id);
+        expect(await count).toBe(7);
+      });
+
+      test('an ask that a machine on the other build has no transition for fails with `no_transition`', async () => {
+        const asked = b.run(async ({ actors }, on) => {
+          const ref = await actors.spawn('counter', { on, input: { from: 0 } });
+          return ref.ask({ type: 'unknown' }).catch(({ reason }) => reason);
+        }, a.id);
+        expect(await asked).toBe('no_transition');
       });
 
       test('an ask rejects with the original error as its cause if the remote function actor throws', async () => {
@@ -364,6 +329,23 @@ function testClusters(release: Release): void {
         await answers.toEqual(Array(4).fill(['a,c,d', 'HANDLER_FAILED', 'yes']));
       });
 
+      test('the creation time of an envelope reaches a handler on the other build', async () => {
+        await a.run(async ({ cluster, sharding: { meshTransport, Node }, serving }) => {
+          await serving[0]?.close();
+          const handler = ({ createdAtMs }: Envelope) => Buffer.from(`${createdAtMs}`);
+          const node = new Node({ transport: meshTransport(cluster), numShards: 64, handler });
+          void node.run();
+          await node.started;
+        });
+        for (const member of [c, d]) await member.run(({ serving }) => serving[0]?.close());
+        const ask = () =>
+          b.run(async ({ cluster, sharding }) => {
+            const envelope = { shard: 1, type: 'when', createdAtMs: 4711 };
+            return Buffer.from(await sharding.meshTransport(cluster).request(envelope)).toString();
+          });
+        await expect.poll(ask).toBe('4711');
+      });
+
       test('a killed node is distinguished from a graceful shutdown', async () => {
         await d.kill();
         expect(await downAt(a, d.id)).toBe('connection_closed');
@@ -428,25 +410,9 @@ function testClusters(release: Release): void {
       await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'plaintext' });
     },
   );
-}
+});
 
-describeRelease('0.1.0-a', 'features of today’s build that are newer than release', () => {
-  test('a node of the release ignores address updates, and keeps the link', async () => {
-    // The test's fake peer (`Insider`) does not listen, so keep the node from dialing back to it.
-    const limits = { dialBackDelayMs: 60_000 };
-    const older = await start('0.1.0-a', { nodeName: 'older', clusterSecret: SECRET, limits });
-    const { port } = NodeId.components(older.id);
-    const insider = await Insider.join(port, { secret: SECRET });
-    const { id, uid } = insider.self;
-    insider.tell(
-      { type: 'moved', id, uid, revision: 1, address: '127.0.0.1:4999' },
-      { type: 'answersAt', address: '127.0.0.1:4999' },
-      { type: 'ping', nonce: 7 },
-    );
-    expect(await insider.waitFor('pong')).toEqual({ type: 'pong', nonce: 7 });
-    await older.kill();
-  });
-
+describeLastRelease('rare messages and traces, beside release', () => {
   test('today’s build still contains the release’s names for rarely sent message types', () => {
     const dist = fileURLToPath(new URL('../../dist/', import.meta.url));
     const files = readdirSync(dist, { recursive: true, encoding: 'utf8' });
@@ -455,9 +421,9 @@ describeRelease('0.1.0-a', 'features of today’s build that are newer than rele
     expect(RARE_MESSAGES.filter((name) => !text.includes(name))).toEqual([]);
   });
 
-  test('traced asks and requests reach a node that does not support tracing', async () => {
+  test('traced asks and requests reach a node of the release that does not trace', async () => {
     const collected = new Collected();
-    const older = await start('0.1.0-a', { nodeName: 'older', clusterSecret: SECRET });
+    const older = await start(LAST_RELEASE, { nodeName: 'older', clusterSecret: SECRET });
     const { cluster, journal } = await LocalNode.start({
       ...{ nodeName: 'newer', clusterSecret: SECRET, seeds: [older.id] },
     });

@@ -1,8 +1,12 @@
-/** Nodes of 1.0.0 post to debounced keys and run their jobs, but cannot serve the keys. */
+/**
+ * A node of the last release posts to debounced keys and runs their jobs, while today's build
+ * serves the keys.
+ */
 import { expect, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { AppScene } from './app.ts';
 import { describeStores, stop } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 /** Only the release serves the jobs, so that all of a key's requests go to the other build. */
 async function program({ build, cluster, durable, machine, record, newStore }: AppScene) {
@@ -32,12 +36,12 @@ async function program({ build, cluster, durable, machine, record, newStore }: A
   return { soon, codes, jobs: durable.entities<typeof job>(cluster, { name: 'index' }) };
 }
 
-describeRelease('1.0.0', 'debounced jobs in one cluster with release', () => {
+describeLastRelease('debounced jobs in one cluster with release', () => {
   describeStores((openCluster) => {
     async function start() {
       const site = await openCluster();
       const config = { leaseMs: 600_000 };
-      const old = await site.startApp('1.0.0', 'old', program, { config });
+      const old = await site.startApp(LAST_RELEASE, 'old', program, { config });
       const post = (page: string, input: unknown) =>
         old.call(({ soon }, key, event) => soon?.get(key).post(event), page, {
           type: 'run',

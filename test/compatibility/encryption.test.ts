@@ -1,9 +1,10 @@
-/** Links to releases before 1.1.0 stay signed, while those between later nodes are encrypted. */
+/** Links with a secret between the last release and today's build are encrypted. */
 import { expect, onTestFinished, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
 import { type Build, Member, type Scene } from './member.ts';
 import { SECRET } from './mixed-cluster.ts';
-import { describeRelease, describeReleases, isSince } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 async function start(build: Build, config: ClusterConfig) {
   const member = await Member.start(build, { ...config, clusterSecret: SECRET });
@@ -11,13 +12,13 @@ async function start(build: Build, config: ClusterConfig) {
   return member;
 }
 
-describeReleases('a link with a secret to release', (release) => {
+describeLastRelease('a link with a secret to release', () => {
   test.each([false, true])(
     'carries large messages while its keys change, whoever dials (tls: %s)',
     async (tls) => {
       const config = { tls, limits: { rekeyIntervalMs: 5 } };
       const dialled = await start('today', { ...config, nodeName: 'dialled' });
-      const old = await start(release, { ...config, nodeName: 'old', seeds: [dialled.id] });
+      const old = await start(LAST_RELEASE, { ...config, nodeName: 'old', seeds: [dialled.id] });
       const dialer = await start('today', { ...config, nodeName: 'dialer', seeds: [old.id] });
       for (const member of [dialled, dialer]) {
         const link = member.run(async ({ actors, cluster, events$, until }, on) => {
@@ -30,32 +31,28 @@ describeReleases('a link with a secret to release', (release) => {
           );
           return { isEchoed, ...opened };
         }, old.id);
-        const isEncrypted = tls || isSince('1.1.0', release);
-        expect(await link).toMatchObject({ isEchoed: true, isEncrypted });
+        expect(await link).toMatchObject({ isEchoed: true, isEncrypted: true });
       }
     },
   );
 });
 
 /** Serves twelve rooms, adds one to each, and returns their counts. */
-async function addToRooms(
-  { cluster, sharding, xstate, machine: { reply } }: Scene,
-  isFirst: boolean,
-) {
+async function addToRooms({ cluster, rooms, xstate, machine: { reply } }: Scene, isFirst: boolean) {
   const add = xstate.assign(({ context }) => ({ count: context.count + 1 }));
   const answer = reply(({ context }: { context: { count: number } }) => context.count);
   const config: object = { context: { count: 0 }, on: { add: { actions: [add, answer] } } };
-  const kind = sharding.rooms(cluster, { name: 'counters', machine: xstate.createMachine(config) });
+  const kind = rooms(cluster, { name: 'counters', machine: xstate.createMachine(config) });
   const keys = [...'abcdefghijkl'];
   if (isFirst) await Promise.all(keys.map((key) => kind.create(key)));
   return Promise.all(keys.map((key) => kind.get(key).ask({ type: 'add' })));
 }
 
-describeRelease('1.0.0', 'a cluster with a secret of release', () => {
+describeLastRelease('a cluster with a secret of release', () => {
   test.each([false, true])(
     'stays whole and keeps all rooms in a rolling upgrade and its rollback (tls: %s)',
     async (tls) => {
-      const builds = (['1.0.0', 'today', '1.0.0'] as const).flatMap((one) => [one, one]);
+      const builds = ([LAST_RELEASE, 'today', LAST_RELEASE] as const).flatMap((one) => [one, one]);
       const running: Awaited<ReturnType<typeof start>>[] = [];
       for (const [index, build] of builds.entries()) {
         const seeds = running.map(({ id }) => id);

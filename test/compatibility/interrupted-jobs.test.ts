@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { describeStores } from './mixed-cluster.ts';
 import { type PaymentsApp, paymentsProgram } from './payments.ts';
-import { describeRelease } from './release.ts';
+import { describeDeploys } from './release.ts';
 
-const OLD = '1.0.0';
 const JOBS = [
   { id: 'running', hangsIn: 'mail', waitsAs: 'mail running' },
   { id: 'paused', failsIn: 'reserve', waitsAs: 'reserve paused' },
@@ -17,37 +16,31 @@ const stateOf = (node: PaymentsApp, id: string) =>
     return halted ? 'halted' : (output ?? `${value} ${steps?.[0]?.status}`);
   }, id);
 
-describeRelease(OLD, 'interrupted jobs, before and after release', () => {
+describeDeploys('jobs that a crash has interrupted', '0.5.0', (from, to) => {
   describeStores((openCluster) => {
-    test.each([
-      ['today', OLD],
-      [OLD, 'today'],
-    ] as const)(
-      'after a crash of %s, %s continues each step under its key, and repeats no payment',
-      async (from, to) => {
-        const site = await openCluster();
-        const before = await site.startApp(from, 'a', paymentsProgram, { input: true });
-        for (const job of JOBS) {
-          await before.call(
-            async ({ jobs }, input) => void (await jobs.create(input.id, input)),
-            job,
-          );
-          await expect.poll(() => stateOf(before, job.id)).toBe(job.waitsAs);
-        }
-        await before.kill();
+    test('each step continues under its idempotency key, and no payment is repeated', async () => {
+      const site = await openCluster();
+      const before = await site.startApp(from, 'a', paymentsProgram, { input: true });
+      for (const job of JOBS) {
+        await before.call(
+          async ({ jobs }, input) => void (await jobs.create(input.id, input)),
+          job,
+        );
+        await expect.poll(() => stateOf(before, job.id)).toBe(job.waitsAs);
+      }
+      await before.kill();
 
-        const after = await site.startApp(to, 'a', paymentsProgram, { replaces: before });
-        const done = { outcome: 'done', value: 'reserve,pay,mail' };
-        await expect
-          .poll(() => Promise.all(JOBS.map(({ id }) => stateOf(after, id))))
-          .toEqual([done, done, 'halted', done]);
-        const calls = site.effects().filter(({ build }) => build === to);
-        expect(calls.map(({ what }) => what).sort()).toEqual([
-          ...['paused mail', 'paused pay', 'paused reserve'],
-          ...['queued mail', 'queued pay', 'running mail'],
-        ]);
-        expect(new Set(site.effects().map(({ key }) => key)).size).toBe(11);
-      },
-    );
+      const after = await site.startApp(to, 'a', paymentsProgram, { replaces: before });
+      const done = { outcome: 'done', value: 'reserve,pay,mail' };
+      await expect
+        .poll(() => Promise.all(JOBS.map(({ id }) => stateOf(after, id))))
+        .toEqual([done, done, 'halted', done]);
+      const calls = site.effects().filter(({ build }) => build === to);
+      expect(calls.map(({ what }) => what).sort()).toEqual([
+        ...['paused mail', 'paused pay', 'paused reserve'],
+        ...['queued mail', 'queued pay', 'running mail'],
+      ]);
+      expect(new Set(site.effects().map(({ key }) => key)).size).toBe(11);
+    });
   });
 });

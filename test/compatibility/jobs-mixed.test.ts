@@ -1,6 +1,8 @@
-/** Nodes and guests of a release and of today share limits, deferred events, sorts and feeds. */
+/**
+ * Nodes and guests of the last release and of today share limits, deferred events, sorts and feeds.
+ */
 import { expect, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
@@ -12,7 +14,7 @@ import {
   type MixedCluster,
   sqliteCluster,
 } from './mixed-cluster.ts';
-import { describeReleases } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 async function startBoth(site: MixedCluster, [first, second]: readonly [Build, Build], more = {}) {
   // On a busy machine, a shorter lease could move an entity to the other build.
@@ -28,12 +30,10 @@ function peakOf(site: MixedCluster): number {
   return Math.max(...site.effects().map(({ what }) => (running += what === 'start' ? 1 : -1)));
 }
 
-describeReleases('jobs in one cluster with release', testJobs, { since: '0.2.0' });
-
-function testJobs(release: Release): void {
+describeLastRelease('jobs in one cluster with release', () => {
   const orders: readonly (readonly [Build, Build])[] = [
-    [release, 'today'],
-    ['today', release],
+    [LAST_RELEASE, 'today'],
+    ['today', LAST_RELEASE],
   ];
 
   describeStores((openCluster) => {
@@ -85,6 +85,8 @@ function testJobs(release: Release): void {
 
         const page = await viaA.dearest(2);
         expect(page.keys).toEqual([queued, alsoHeld]);
+        // A cursor names its sort, so that a list with another sort refuses it.
+        for (const via of [viaA, viaB]) expect((await via.dearest(2)).cursor).toMatch(/^cents~/);
         expect((await viaB.dearest(9, page.cursor)).keys).toEqual([held, ...mails]);
         await expectAuditOfJobs(site, b);
       },
@@ -92,8 +94,8 @@ function testJobs(release: Release): void {
 
     test('a guest of each build calls the entities of both, and posts while no node runs', async () => {
       const site = await openCluster();
-      const { a, b, keyOn } = await startBoth(site, [release, 'today']);
-      const builds = [release, 'today'] as const;
+      const { a, b, keyOn } = await startBoth(site, [LAST_RELEASE, 'today']);
+      const builds = [LAST_RELEASE, 'today'] as const;
       const guests = await Promise.all(builds.map((build) => site.startGuest(build, jobsProgram)));
       const [resting, calls] = [keyOn(a), guests.map(jobsAt)];
       for (const jobs of calls) {
@@ -119,7 +121,7 @@ function testJobs(release: Release): void {
 
   describePostgresClusters((openCluster) => {
     test('nodes of both builds reach each other’s entities with links through PostgreSQL', async () => {
-      const { a, b, keyOn } = await startBoth(await openCluster(), [release, 'today'], {
+      const { a, b, keyOn } = await startBoth(await openCluster(), [LAST_RELEASE, 'today'], {
         links: 'store',
       });
       for (const [caller, owner] of [[a, b] as const, [b, a] as const]) {
@@ -130,7 +132,7 @@ function testJobs(release: Release): void {
     });
   });
 
-  describeSqlite('the commands that 0.2.0 added', () => {
+  describeSqlite('the commands for dead letters, jobs and environments', () => {
     test.each(orders)(
       'work when the command line of %s is used with a node of %s',
       async (caller, owner) => {
@@ -165,4 +167,4 @@ function testJobs(release: Release): void {
       },
     );
   });
-}
+});

@@ -1,23 +1,19 @@
-/**
- * A release and today's build replace each other on a store that contains records of format 3,
- * limits, progress reports and sort fields.
- */
+/** A store that contains records of format 3, limits, progress reports and sort fields. */
 import { expect, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
 import { expectAuditOfJobs, type JobsApp, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
 import { describeStores, type MixedCluster } from './mixed-cluster.ts';
-import { describeReleases } from './release.ts';
+import { describeDeploys } from './release.ts';
 
 /** A killed node keeps its permits for `input` milliseconds. */
 const OPTIONS = { input: 3_000, config: { environment: 'production', leaseMs: 600_000 } };
 
 /** Leaves two running steps and a queued one, each with deferred events, and a feed's backlog. */
-async function leaveWork(site: MixedCluster, app: JobsApp, build: Build, round: number) {
+async function leaveWork(site: MixedCluster, app: JobsApp, build: Build) {
   const jobs = jobsAt(app);
-  const keys = ['first', 'second', 'queued'].map((role) => `${round}-${role}`);
+  const keys = ['first', 'second', 'queued'];
   for (const [index, key] of keys.entries()) {
-    await jobs.create(key, 10 * round + index);
+    await jobs.create(key, index);
     await jobs.ask(key, 'work');
     const step = index < 2 ? { progress: `begun by ${build}` } : { status: 'queued', attempt: 0 };
     await expect.poll(() => jobs.step(key)).toMatchObject(step);
@@ -35,63 +31,49 @@ async function leaveWork(site: MixedCluster, app: JobsApp, build: Build, round: 
   };
 }
 
-describeReleases('the jobs of release', testJobs, { since: '0.2.0' });
-
-function testJobs(release: Release): void {
+describeDeploys('running and queued jobs', '0.2.0', (from, to) => {
   describeStores((openCluster) => {
-    test('survive an upgrade, a rollback and another upgrade', async () => {
+    test('keep their keys, progress, deferred events, histories, order and rate limit', async () => {
       const site = await openCluster();
-      let build: Build = release;
-      let app = await site.startApp(build, 'a', jobsProgram, OPTIONS);
-      const deploy = async (next: Build) => {
-        await app.kill();
-        app = await site.startApp(next, 'a', jobsProgram, { ...OPTIONS, replaces: app });
-        build = next;
-        return jobsAt(app);
-      };
-
-      for (const [round, next] of (['today', release, 'today'] as const).entries()) {
-        const leaver = build;
-        // The three rounds use up the rate, so a further mail has to wait.
-        await jobsAt(app).create(`${round}-mail`, -1);
-        await jobsAt(app).ask(`${round}-mail`, 'mail');
-        await expect.poll(() => jobsAt(app).log(`${round}-mail`)).toEqual([`mailed by ${leaver}`]);
-        const { keys, stepKeys, histories, page } = await leaveWork(site, app, leaver, round);
-
-        const jobs = await deploy(next);
-        const report = await app.call(({ check }) => check());
-        expect(report).toMatchObject({ ok: true, total: 4 * (round + 1), outdated: 0 });
-        expect(await Promise.all(keys.map(jobs.step))).toMatchObject(
-          stepKeys.map((key) => ({ key })),
-        );
-        expect(await Promise.all(keys.map(jobs.history))).toEqual(histories);
-        // Since 0.4.0, a cursor includes the name of its sort. After a rollback to an earlier
-        // release, the cursor is rejected and the listing has to start again.
-        const beginsAgain = ['0.2.0', '0.3.0'].includes(next);
-        if (beginsAgain) await expect(jobs.dearest(2, page.cursor)).rejects.toThrow('cursor');
-        const { cursor } = beginsAgain ? await jobs.dearest(1) : page;
-        expect((await jobs.dearest(2, cursor)).keys).toEqual([keys[1], keys[0]]);
-        // The idempotency key of a deferred event is stored, too.
-        for (const key of keys) await jobs.note('post', key, 'a');
-
-        await app.call(({ open }) => open());
-        const resumed = `begun by ${leaver}, ended by ${next}`;
-        await expect
-          .poll(() => Promise.all(keys.map(jobs.log)))
-          .toEqual([resumed, resumed, `whole, ended by ${next}`].map((line) => [line, 'a', 'b']));
-        await postsTaken(site);
-        expect(await Promise.all(keys.map((key) => jobs.note('ask', key, 'c')))).toEqual([4, 4, 4]);
-        await app.call(({ shut }) => shut());
+      const leaver = await site.startApp(from, 'a', jobsProgram, OPTIONS);
+      // Three mails use up the rate, so a further one has to wait.
+      for (const key of ['m-1', 'm-2', 'm-3']) {
+        await jobsAt(leaver).create(key, -1);
+        await jobsAt(leaver).ask(key, 'mail');
+        await expect.poll(() => jobsAt(leaver).log(key)).toEqual([`mailed by ${from}`]);
       }
+      const { keys, stepKeys, histories, page } = await leaveWork(site, leaver, from);
+      await leaver.kill();
 
+      const app = await site.startApp(to, 'a', jobsProgram, { ...OPTIONS, replaces: leaver });
       const jobs = jobsAt(app);
-      await jobs.create('mail', -1);
-      await jobs.ask('mail', 'mail');
+      expect(await app.call(({ check }) => check())).toMatchObject({
+        ok: true,
+        total: 6,
+        outdated: 0,
+      });
+      expect(await Promise.all(keys.map(jobs.step))).toMatchObject(
+        stepKeys.map((key) => ({ key })),
+      );
+      expect(await Promise.all(keys.map(jobs.history))).toEqual(histories);
+      expect((await jobs.dearest(2, page.cursor)).keys).toEqual(['second', 'first']);
+      // The idempotency key of a deferred event is stored, too.
+      for (const key of keys) await jobs.note('post', key, 'a');
+
+      await app.call(({ open }) => open());
+      const resumed = `begun by ${from}, ended by ${to}`;
+      await expect
+        .poll(() => Promise.all(keys.map(jobs.log)))
+        .toEqual([resumed, resumed, `whole, ended by ${to}`].map((line) => [line, 'a', 'b']));
+      await postsTaken(site);
+      expect(await Promise.all(keys.map((key) => jobs.note('ask', key, 'c')))).toEqual([4, 4, 4]);
+
+      await jobs.create('m-4', -1);
+      await jobs.ask('m-4', 'mail');
       await app.call(({ consume }) => consume());
       await expectAuditOfJobs(site, app);
-      expect(await jobs.step('mail')).toMatchObject({ status: 'queued', attempt: 0 });
-      const stranger = site.startApp('today', 'staging', jobsProgram);
-      await expect(stranger).rejects.toThrow('production');
-    }, 300_000);
+      expect(await jobs.step('m-4')).toMatchObject({ status: 'queued', attempt: 0 });
+      await expect(site.startApp(to, 'staging', jobsProgram)).rejects.toThrow('production');
+    });
   });
-}
+});

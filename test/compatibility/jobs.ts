@@ -1,4 +1,6 @@
-/** A program with what 0.2.0 added to entities: limits, progress, deferred events and sorts. */
+/**
+ * A program with limits, progress reports, deferred events and sorts, for releases since 0.2.0.
+ */
 import { expect } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import type { MixedCluster } from './mixed-cluster.ts';
@@ -15,13 +17,9 @@ export async function jobsProgram(scene: AppScene, graceMs = 600_000) {
   const { build, cluster, durable, machine, xstate, isGuest, record } = scene;
   const dayMs = 86_400_000;
   let open = () => {};
-  let opened: Promise<void>;
-  const shut = () => {
-    opened = new Promise((resolve) => {
-      open = resolve;
-    });
-  };
-  shut();
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
 
   const work = machine.step<string, string, string>(
     async ({ input, progress, report }) => {
@@ -99,8 +97,6 @@ export async function jobsProgram(scene: AppScene, graceMs = 600_000) {
   return {
     jobs,
     open: () => open(),
-    /** Makes further steps wait for `open` again. */
-    shut,
     /** Copies each transition into the table `audit`. */
     consume: () =>
       void served?.feed('audit', async ({ key, seq, event }, tx) => {

@@ -16,13 +16,22 @@ export function createKinds(parts) {
   const { cluster, durable } = parts;
   const kinds = new Map();
   const of = (name) => kinds.get(name);
+  const use = (name) => durable.entities(cluster, { name });
+  /**
+   * The releases up to 1.3.0 use their form without `defineKind`. Later builds use its documented
+   * replacement, which must open the same records.
+   */
+  const host = (name, machine, store) => {
+    if (/^[01]\./.test(parts.build)) return durable.entities(cluster, { name, machine, store });
+    const kind = durable.defineKind({ name, machine, input: (key) => ({ key }) });
+    return durable.entities(cluster, kind, { store });
+  };
   return {
     of,
     async serve(place, names) {
       const store = await parts.openStore(place.store);
       for (const [name, machine] of Object.entries(machinesOf(parts, place, of))) {
-        const served = names.includes(name) ? { machine, store } : {};
-        kinds.set(name, durable.entities(cluster, { name, ...served }));
+        kinds.set(name, names.includes(name) ? host(name, machine, store) : use(name));
       }
       await Promise.all([...kinds.values()].map(({ started }) => started));
     },

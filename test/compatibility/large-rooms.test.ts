@@ -1,10 +1,10 @@
-/** Large rooms between 1.0.0, which sends and expects whole contexts, and today's patches. */
+/** Large rooms, whose changes travel as patches, between the last release and today's build. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Build, folderOf, Member, type Scene } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
-const OLD = '1.0.0';
 /** So many that each of two nodes owns some. */
 const KEYS = Array.from({ length: 24 }, (_, at) => `board-${at}`);
 
@@ -20,11 +20,8 @@ async function serve(scene: Scene, webPath: string, clientPaths: string[], keys:
     context: () => ({ rows: Array.from({ length: 500 }, (_, id) => ({ id })) }),
     on: { slide: { actions: slide } },
   } as object);
-  const boards = scene.sharding.rooms(scene.cluster, { name: 'boards', machine });
-  const shown =
-    scene.build === 'today'
-      ? { shared: ['rows', 'pid'], view: () => ({}) }
-      : { view: ({ context }: { context: object }) => context };
+  const boards = scene.rooms(scene.cluster, { name: 'boards', machine });
+  const shown = { shared: ['rows', 'pid'], view: () => ({}) };
   const rules = { read: () => true, send: () => true, events: { slide: null }, ...shown };
   const api = web({
     caller: () => ({ id: 'ann' }),
@@ -59,7 +56,7 @@ async function start(build: Build, nodeName: string, seeds: string[] = []) {
   await member.run(
     serve,
     pathOf(build, 'web'),
-    [pathOf(OLD, 'client'), pathOf('today', 'client')],
+    [pathOf(LAST_RELEASE, 'client'), pathOf('today', 'client')],
     KEYS,
   );
   return member;
@@ -80,10 +77,10 @@ async function slideTo(firstId: number, members: readonly Member[]) {
   return new Set((await contexts()).map(({ pid }) => pid)).size;
 }
 
-describeRelease(OLD, 'large rooms that change in place, beside release', () => {
+describeLastRelease('large rooms that change in place, beside release', () => {
   test.each([
-    [OLD, 'today'],
-    ['today', OLD],
+    [LAST_RELEASE, 'today'],
+    ['today', LAST_RELEASE],
   ] as const)(
     'subscribers and the pages of both builds stay up to date on both nodes, while %s is replaced by %s',
     async (from, to) => {

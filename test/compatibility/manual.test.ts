@@ -1,21 +1,26 @@
-/** The manual's programs, the type tests and the HTTP routes of releases, on today's package. */
+/**
+ * The manual's programs, the type tests and the HTTP routes of the last release, on today's
+ * package.
+ */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type Release, releaseFolder } from '../../harness/release.mjs';
+import { LAST_RELEASE, releaseFolder } from '../../harness/release.mjs';
 import { type Consumer, installConsumer, packedTarball } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
-import { describeReleases, isSince } from './release.ts';
+import { describeLastRelease } from './release.ts';
+
+const folder = releaseFolder(LAST_RELEASE);
 
 /** The recipes that need no database server. */
 const RECIPES = [
-  ...['agent', 'approval', 'child-workflows', 'debounce', 'erasure', 'fan-out', 'pause'],
+  ...['approval', 'child-workflows', 'debounce', 'erasure', 'fan-out', 'pause'],
   ...['retry', 'saga', 'schedule', 'webhook'],
 ];
-/** The recipes that need PostgreSQL. The manual contains them since 0.3.0. */
+/** The recipes that need PostgreSQL. */
 const POSTGRES_RECIPES = ['archive', 'own-tables', 'reports'];
 
 const SERVER = `
@@ -24,21 +29,16 @@ const SERVER = `
   import { api, port } from './api.mjs';
   createServer(toNode(api)).listen(port, '127.0.0.1', () => console.log('listening'));`;
 
-/** The first block in this language, on a page of the release, that contains these words. */
-function blockIn(release: Release, page: string, language: string, words = ''): string {
-  const text = readFileSync(join(releaseFolder(release), 'docs', `${page}.md`), 'utf8');
+/** The first block in this language on a page of the release. */
+function releasedBlock(page: string, language: string): string {
+  const text = readFileSync(join(folder, 'docs', `${page}.md`), 'utf8');
   const blocks = [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)];
-  const [, , code] = blocks.find((each) => each[1] === language && each[2]?.includes(words)) ?? [];
-  if (code === undefined) throw new Error(`${page} has no block in ${language} with '${words}'`);
+  const [, , code] = blocks.find((each) => each[1] === language) ?? [];
+  if (code === undefined) throw new Error(`${page} has no block in ${language}`);
   return code;
 }
 
-describeReleases('the manual of release', testManual, { since: '0.2.0' });
-
-function testManual(release: Release): void {
-  const folder = releaseFolder(release);
-  const releasedBlock = (page: string, language: string, words?: string) =>
-    blockIn(release, page, language, words);
+describeLastRelease('the manual of release', () => {
   let consumer: Consumer;
   beforeAll(() => {
     consumer = installConsumer(packedTarball().path, ['pg']);
@@ -62,53 +62,26 @@ function testManual(release: Release): void {
 
   async function expectRecipe(name: string, env = {}): Promise<void> {
     const page = `recipes/${name}`;
-    const source = releasedBlock(page, release === '0.2.0' ? 'js' : 'ts');
+    const source = releasedBlock(page, 'ts');
     const { code } = transformSync(source, { loader: 'ts' });
     expect(await outputOf(code, env)).toBe(releasedBlock(page, 'text'));
   }
 
-  // Since 0.4.0, the recipe of the agent shows only parts of an example.
-  const recipes = RECIPES.filter((name) => name !== 'agent' || !isSince('0.4.0', release));
-  test.each(recipes)('its recipe %s prints the documented output on today’s package', (name) =>
+  test.each(RECIPES)('its recipe %s prints the documented output on today’s package', (name) =>
     expectRecipe(name),
   );
 
-  if (release === '0.2.0') {
-    beforeAll(() => {
-      for (const file of ['subscription.mjs', 'payment.mjs']) {
-        consumer.write(file, releasedBlock('machines', 'js', `// ${file}`));
-      }
-    });
-
-    test('its recipe for upgrading prints the documented output on today’s package', () =>
-      expectRecipe('upgrading'));
-
-    test('its example of a sorted list prints the documented output on today’s package', async () => {
-      expect(await outputOf(releasedBlock('lists', 'js', 'cups tea'))).toBe('cups tea\n');
-    });
-
-    test.each(['SimulatedClock()', 'withDeferred(payment)'])(
-      'its test in plain XState with %s passes',
-      async (words) => expect(await outputOf(releasedBlock('machines', 'js', words))).toBe(''),
+  describePostgres('on PostgreSQL', () => {
+    test.each(POSTGRES_RECIPES)(
+      'its recipe %s prints the documented output on today’s package',
+      async (name) => {
+        const server = await PostgresServer.start();
+        onTestFinished(() => server.stop());
+        const { host, user } = server.options;
+        await expectRecipe(name, { PG_URL: `postgres://${user}@/postgres?host=${host}` });
+      },
     );
-
-    test('its scenario of `explore` passes', async () => {
-      const scenario = releasedBlock('explore', 'js', '// subscription.test.mjs');
-      expect(await outputOf(scenario)).toMatch(/^# pass 1$/m);
-    });
-  } else {
-    describePostgres('on PostgreSQL', () => {
-      test.each(POSTGRES_RECIPES)(
-        'its recipe %s prints the documented output on today’s package',
-        async (name) => {
-          const server = await PostgresServer.start();
-          onTestFinished(() => server.stop());
-          const { host, user } = server.options;
-          await expectRecipe(name, { PG_URL: `postgres://${user}@/postgres?host=${host}` });
-        },
-      );
-    });
-  }
+  });
 
   // machine.ts adds to the interface `Kinds`, so it is a program of its own.
   test.each([
@@ -161,4 +134,4 @@ function testManual(release: Release): void {
       { error: { reason: 'unauthenticated', delivered: 'no' } },
     ]);
   });
-}
+});

@@ -8,11 +8,10 @@ import { createShop } from './shop.mjs';
 
 const [, , build, buildName] = process.argv;
 const load = (entry) => import(join(build, 'dist', entry, 'index.js'));
-const [chartmesh, sharding, { createTestCluster }] = await Promise.all(
-  ['', 'sharding', 'testing'].map(load),
+const [chartmesh, durable, sharding, { createTestCluster }] = await Promise.all(
+  ['', 'durable', 'sharding', 'testing'].map(load),
 );
-// Release 0.1.0-a has no entities.
-const durable = existsSync(join(build, 'dist', 'durable')) ? await load('durable') : undefined;
+const { rooms } = existsSync(join(build, 'dist', 'rooms/index.js')) ? await load('rooms') : {};
 // The releases before 0.1.0-c have no `chartmesh/machine`.
 const machineEntry = join(build, 'dist', 'machine.js');
 const machine = existsSync(machineEntry) ? await import(machineEntry) : undefined;
@@ -93,12 +92,14 @@ const scene = {
   cluster,
   actors: cluster.actors,
   sharding,
+  rooms,
   durable,
   counter,
   events$,
   serving: [],
   kinds: createKinds(parts),
   shop: createShop(parts),
+  load,
   openStore,
   appendFileSync,
   startTracing,

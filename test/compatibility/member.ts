@@ -12,6 +12,7 @@ import type * as sharding from '../../src/entries/sharding.ts';
 import type * as chartmesh from '../../src/index.ts';
 import type { ClusterConfig, ClusterEvent, LocalCluster, NodeId } from '../../src/index.ts';
 import type * as machine from '../../src/machine.ts';
+import type * as rooms from '../../src/rooms/index.ts';
 import type { Kinds, Place } from './kinds.mjs';
 import type { Shop } from './shop.mjs';
 
@@ -34,7 +35,8 @@ export interface Scene {
   readonly cluster: LocalCluster;
   readonly actors: LocalCluster['actors'];
   readonly sharding: typeof sharding;
-  /** Release 0.1.0-a lacks this. */
+  /** The releases before 0.7.0 lack this. */
+  readonly rooms: typeof rooms.rooms;
   readonly durable: typeof durable;
   /** The entities of the tests of an upgrade. */
   readonly kinds: Kinds;
@@ -47,6 +49,8 @@ export interface Scene {
   /** Transports that one task opens and a later task closes. */
   readonly serving: sharding.MeshTransport[];
   openStore(store: Place['store']): Promise<durable.EntityStore>;
+  /** Imports an entry of the build, such as `web`. */
+  load<T>(entry: string): Promise<T>;
   /** Registers a tracer that exports nothing, and calls `telemetry`. */
   startTracing(): Promise<void>;
   /** Resolves to the first accepted value; rejects after 30 seconds. */

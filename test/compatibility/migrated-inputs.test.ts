@@ -1,71 +1,82 @@
-/** Migrations that work on 0.5.0, and take care of a waiting step's input themselves. */
-import { execFileSync } from 'node:child_process';
+/** Migrations convert the input of a step that waited for its next attempt at the upgrade. */
 import { expect, test } from 'vitest';
-import { releaseFolder } from '../../harness/release.mjs';
-import { describeRelease } from './release.ts';
+import type { AppScene } from './app.ts';
+import { describeStores, stop } from './mixed-cluster.ts';
+import { describeUpgrades } from './release.ts';
 
-const OLD = '0.5.0';
-const PROGRAM = `
-import { defineKind, entities } from 'chartmesh/durable';
-import { sequence } from 'chartmesh/machine';
-import { createSimulation } from 'chartmesh/testing';
-
-const inCents = (old) => ({ ...old, amount: old.amount * 100 });
-const adding = (fields) => (old) => ({ ...old, ...fields });
-const ofInput = (change) => ({ context: (old) => ({ ...old, input: change(old.input) }) });
-
-async function inputAfter(migrate, marks = {}, input = { amount: 7 }) {
-  let [jobs, seen, options] = [];
-  const pay = ({ input, attempt }) => {
-    if (attempt > 1) return void (seen = input);
-    Object.assign(input, marks);
-    throw new Error('503');
+/** Serves one kind for each way to migrate. Before the upgrade, each attempt fails. */
+async function program({ cluster, durable, machine }: AppScene, isUpgraded = false) {
+  type Input = { amount?: number; card?: object };
+  type Change = (old: Input) => Input;
+  const inCents: Change = (old) => ({ ...old, amount: Number(old.amount) * 100 });
+  const adding = (fields: object) => (old: Input) => ({ ...old, ...fields });
+  const ofInput = (change: Change) => ({
+    context: (old: { input: Input }) => ({ ...old, input: change(old.input) }),
+  });
+  const migrations = {
+    besideOtherChange: {
+      1: ofInput(inCents),
+      2: { ...ofInput(adding({ memo: 'x' })), inputs: { pay: inCents } },
+    },
+    inSecondFunction: {
+      1: ofInput(inCents),
+      2: { ...ofInput(adding({ memo: 'x' })), inputs: { pay: adding({ memo: 'x' }) } },
+      3: { inputs: { pay: inCents } },
+    },
+    addedEarlier: {
+      1: { inputs: { pay: adding({ bank: 'old' }) } },
+      2: ofInput(adding({ bank: 'new' })),
+    },
+    removed: { 1: ofInput(() => ({})) },
+    removedLater: {
+      1: ofInput(inCents),
+      2: { ...ofInput(() => ({})), inputs: { pay: inCents } },
+    },
+    nested: { 1: ofInput(adding({ card: {} })) },
+    marked: { 1: ofInput(adding({ sent: 0 })) },
   };
-  const machine = sequence().step('pay', pay, { minDelayMs: 5000, maxDelayMs: 5000 }).done();
-  const onStart = ({ cluster }) => {
-    jobs = entities(cluster, defineKind({ name: 'jobs', machine, ...options }));
-  };
-  const sim = createSimulation({ nodes: 1, onStart });
-  sim.start();
-  await sim.settle(jobs.create('j', input));
-  await sim.advance(500);
-  options = { version: Object.keys(migrate).length + 1, migrate };
-  sim.kill('n1');
-  sim.start('n1');
-  await sim.advance(20_000);
-  return seen;
+
+  const seen: Record<string, Input> = {};
+  const kinds = Object.entries(migrations).map(async ([name, migrate]) => {
+    const pay = ({ input }: { input: Input }) => {
+      if (!isUpgraded && name === 'marked') Object.assign(input, { sent: 3 });
+      seen[name] = input;
+      if (!isUpgraded) throw new Error('503');
+    };
+    const backoff = { retries: 1_000, minDelayMs: 1_000, maxDelayMs: 1_000 };
+    const steps = machine.sequence<Input>().step('pay', pay, backoff).done();
+    const versions: object = isUpgraded
+      ? { version: Object.keys(migrate).length + 1, migrate }
+      : {};
+    const jobs = durable.entities(
+      cluster,
+      durable.defineKind({ name, machine: steps, ...versions }),
+    );
+    await jobs.started;
+    if (!isUpgraded)
+      await jobs.create('j', name === 'nested' ? { card: { token: 't' } } : { amount: 7 });
+    return jobs;
+  });
+  return { seen, kinds: await Promise.all(kinds) };
 }
 
-console.log(JSON.stringify({
-  besideOtherChange: await inputAfter({
-    1: ofInput(inCents),
-    2: { ...ofInput(adding({ memo: 'x' })), inputs: { pay: inCents } },
-  }),
-  inSecondFunction: await inputAfter({
-    1: ofInput(inCents),
-    2: { ...ofInput(adding({ memo: 'x' })), inputs: { pay: adding({ memo: 'x' }) } },
-    3: { inputs: { pay: inCents } },
-  }),
-  addedEarlier: await inputAfter({
-    1: { inputs: { pay: adding({ bank: 'old' }) } },
-    2: ofInput(adding({ bank: 'new' })),
-  }),
-  removed: await inputAfter({ 1: ofInput(() => ({})) }),
-  removedLater: await inputAfter({
-    1: ofInput(inCents),
-    2: { ...ofInput(() => ({})), inputs: { pay: inCents } },
-  }),
-  nested: await inputAfter({ 1: ofInput(adding({ card: {} })) }, {}, { card: { token: 't' } }),
-  marked: await inputAfter({ 1: ofInput(adding({ sent: 0 })) }, { sent: 3 }),
-}));
-`;
+describeUpgrades('a step in its backoff', '0.5.0', (release) => {
+  describeStores((openCluster) => {
+    test('gets its input with each migration applied once', async () => {
+      const site = await openCluster();
+      const old = await site.startApp(release, 'a', program);
+      const statuses = () =>
+        old.call(({ kinds }) =>
+          Promise.all(
+            kinds.map(async (jobs) => (await jobs.get('j').snapshot())?.steps?.[0]?.status),
+          ),
+        );
+      await expect.poll(statuses).toEqual(Array(7).fill('paused'));
+      await stop(old);
 
-describeRelease(OLD, 'release', () => {
-  test('and today’s build pass the same input to a step that is retried after a migration', () => {
-    for (const cwd of [releaseFolder(OLD), '.']) {
-      const args = ['--input-type=module', '--eval', PROGRAM];
-      const inputs = JSON.parse(execFileSync(process.execPath, args, { cwd, encoding: 'utf8' }));
-      expect(inputs, cwd).toEqual({
+      const today = await site.startApp('today', 'b', program, { input: true });
+      await expect.poll(() => today.call(({ seen }) => Object.keys(seen))).toHaveLength(7);
+      expect(await today.call(({ seen }) => seen)).toEqual({
         besideOtherChange: { amount: 700 },
         inSecondFunction: { amount: 700, memo: 'x' },
         addedEarlier: { amount: 7, bank: 'old' },
@@ -74,6 +85,6 @@ describeRelease(OLD, 'release', () => {
         nested: { card: { token: 't' } },
         marked: { amount: 7, sent: 3 },
       });
-    }
+    });
   });
 });

@@ -177,8 +177,8 @@ export class MixedCluster {
     return lines.slice(0, -1).map((line) => JSON.parse(line));
   }
 
-  /** The rows of the query that docs/durable.md of the release gives for lists. */
-  list(kind: KindName): Promise<readonly Row[]> {
+  /** Reads the entities from their table, which does not wake them as a call would. */
+  list(kind: string): Promise<readonly Row[]> {
     return this.query(`select key, state, since, due, halted from chartmesh_entity
       where kind = '${kind}' and body is not null order by key`);
   }

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { Build } from './member.ts';
 import type { MixedCluster } from './mixed-cluster.ts';
 import { ordersAt } from './orders.ts';
@@ -7,9 +7,9 @@ import { ordersAt } from './orders.ts';
 const PROBES = Array.from({ length: 16 }, (_, index) => `o-${index}`);
 
 /** Resolves once both builds run entities, with the key of an order that each of them runs. */
-export async function startBoth(site: MixedCluster, release: Release, first: Build = release) {
+export async function startBoth(site: MixedCluster, first: Build = LAST_RELEASE) {
   const a = await site.startShop(first, 'a');
-  const b = await site.startShop(first === release ? 'today' : release, 'b');
+  const b = await site.startShop(first === 'today' ? LAST_RELEASE : 'today', 'b');
   const orders = ordersAt(a);
   await Promise.all(PROBES.map((key) => orders.create(key, key)));
   const owners = () => Promise.all(PROBES.map((key) => orders.ask(key, { type: 'whichBuild' })));
@@ -21,5 +21,5 @@ export async function startBoth(site: MixedCluster, release: Release, first: Bui
   };
   await expect.poll(haveSettled, { interval: 500 }).toBe(true);
   const keyOn = (build: Build) => String(PROBES[builds.indexOf(build)]);
-  return { a, b, keys: [keyOn(release), keyOn('today')] };
+  return { a, b, keys: [keyOn(LAST_RELEASE), keyOn('today')] };
 }

@@ -1,26 +1,24 @@
-/** Nodes of a release and of today's build find each other in a store, and share a kind. */
+/** Nodes of the last release and of today's build find each other in a store, and share a kind. */
 
 import { expect, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
 import type { Build } from './member.ts';
 import { startBoth } from './mixed.fixtures.ts';
 import { describeStores, sqliteCluster } from './mixed-cluster.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
-import { describeReleases } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
-describeReleases('entities in one cluster with release', testEntities, { since: '0.1.0-c' });
-
-function testEntities(release: Release): void {
+describeLastRelease('entities in one cluster with release', () => {
   describeStores((openCluster) => {
     test('both builds share a kind, and today’s node takes over when the old node, which started first, is killed', () =>
-      shareOrders(release));
+      shareOrders(LAST_RELEASE));
     test('both builds share a kind, and the old node takes over when today’s node, which started first, is killed', () =>
       shareOrders('today'));
 
     async function shareOrders(first: Build): Promise<void> {
       const site = await openCluster();
-      const { a, b, keys } = await startBoth(site, release, first);
+      const { a, b, keys } = await startBoth(site, first);
       const [viaA, viaB] = [ordersAt(a), ordersAt(b)];
       const logAt = (key: string) =>
         expect.poll(async () => (await viaB.snapshot(key))?.context.log);
@@ -65,8 +63,8 @@ function testEntities(release: Release): void {
   });
 
   describeSqlite('the options of `retry`', () => {
-    test('an old owner accepts the options that its release supports, and refuses newer ones with `not_served`', async () => {
-      const { b, keys } = await startBoth(sqliteCluster(), release);
+    test('are accepted by owners of both builds', async () => {
+      const { b, keys } = await startBoth(sqliteCluster());
       const retry = (key: string, options: object) =>
         b.run(
           ({ shop }, id, given) => shop.orders.retry(id, given).catch(({ reason }) => reason),
@@ -74,8 +72,7 @@ function testEntities(release: Release): void {
         );
       const outcomes = (options: object) => Promise.all(keys.map((key) => retry(key, options)));
       expect(await outcomes({ restart: true })).toEqual([false, false]);
-      const released = release === '0.1.0-c' ? 'not_served' : false;
-      expect(await outcomes({ resetAttempts: true })).toEqual([released, false]);
+      expect(await outcomes({ resetAttempts: true })).toEqual([false, false]);
     });
   });
-}
+});

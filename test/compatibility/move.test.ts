@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { run } from '../../harness/child-process.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { AppScene } from './app.ts';
 import type { Place } from './kinds.mjs';
 import { type Build, folderOf } from './member.ts';
@@ -12,7 +13,7 @@ import {
   sqliteCluster,
   stop,
 } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
+import { describeDeploys, describeLastRelease, describeUpgrades } from './release.ts';
 
 type Sent = { type: string; n: unknown };
 
@@ -128,6 +129,17 @@ async function program(scene: AppScene, target?: Place['store']) {
   };
   await Promise.all([orders.started, vans.started, app.parcels.started]);
   return app;
+}
+
+/** Serves one kind, from the cluster's store or from the store `at`. */
+async function serveOne(
+  { cluster, durable, xstate, openStore }: AppScene,
+  { name = 'parcels', at }: { name?: string; at?: Place['store'] } = {},
+) {
+  const kind = durable.defineKind({ name, machine: xstate.createMachine({}) });
+  const served = durable.entities(cluster, kind, at ? { store: await openStore(at) } : {});
+  await served.started;
+  return { served };
 }
 
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
@@ -261,60 +273,54 @@ describePostgresClusters((openCluster) => {
     expect(await node.call(({ logOf }) => logOf('p'))).toEqual([1]);
   });
 
-  describeRelease('0.3.0', '`chartmesh move` between today’s build and release', () => {
-    const serve = async (
-      { cluster, durable, xstate, openStore }: AppScene,
-      at?: Place['store'],
-    ) => {
-      const kind = durable.defineKind({ name: 'parcels', machine: xstate.createMachine({}) });
-      const parcels = durable.entities(cluster, kind, at ? { store: await openStore(at) } : {});
-      await parcels.started;
-      return { parcels };
-    };
-
-    test.each([
-      ['0.3.0', 'today'],
-      ['today', '0.3.0'],
-    ] as const)(
-      'an empty kind that %s has moved twice is served and moved back by %s',
-      { timeout: 300_000 },
-      async (mover, next) => {
-        const [main, second, third] = [
-          await openCluster(),
-          await openCluster(),
-          await openCluster(),
-        ];
-        await stop(await main.startApp(mover, 'a', serve));
-        expect(await move(main, second, undefined, mover)).toMatchObject({ status: 0 });
-        expect(await move(second, third, undefined, mover)).toMatchObject({ status: 0 });
-        const node = await main.startApp(next, 'b', serve, { input: third.store });
-        await node.call(async ({ parcels }) => void (await parcels.create('k')));
-        await stop(node);
-        expect((await move(third, second, undefined, next)).stdout).toContain('_entity: 1 row\n');
-        const last = await main.startApp(mover, 'c', serve, { input: second.store });
-        expect(await last.call(async ({ parcels }) => (await parcels.list()).length)).toBe(1);
+  describeUpgrades('`chartmesh move`', '0.1.0-c', (release) => {
+    test.each(['PostgreSQL', 'SQLite'])(
+      'moves the entities that the release has stored in %s',
+      async (type) => {
+        const from = type === 'SQLite' ? sqliteCluster() : await openCluster();
+        const to = await openCluster();
+        const old = await from.startApp(release, 'a', serveOne);
+        await old.call(async ({ served }) => void (await served.create('k')));
+        await stop(old);
+        expect((await move(from, to)).stdout).toContain('chartmesh_entity: 1 row\n');
+        const today = await from.startApp('today', 'b', serveOne, { input: { at: to.store } });
+        expect(await today.call(({ served }) => served.list())).toMatchObject([{ key: 'k' }]);
       },
     );
   });
 
-  describeRelease('0.2.0', 'with nodes of release', () => {
-    test('`chartmesh move` is refused while an old node uses either store, whichever kind that node serves', async () => {
-      const [from, to] = [await openCluster(), await openCluster()];
-      const serve = async ({ cluster, durable, xstate }: AppScene, name = '') => {
-        const kind = durable.defineKind({ name, machine: xstate.createMachine({}) });
-        const served = durable.entities(cluster, kind);
-        await served.create('k');
-      };
-      await stop(await from.startApp('0.2.0', 'a', serve, { input: 'parcels' }));
-      for (const site of [from, to]) {
-        const old = await site.startApp('0.2.0', 'b', serve, { input: 'orders' });
-        const { status, stderr } = await move(from, to);
-        expect(status).toBe(1);
-        expect(stderr).toMatch(/the node b@\S+ runs a release before 0\.3\.0 on postgres:/);
-        await stop(old);
-      }
-      expect((await move(from, to)).stdout).toContain('chartmesh_entity: 1 row\n');
-      expect(await rowsOfParcels(from)).toBe(0);
+  describeDeploys('the marks of `chartmesh move`', '0.3.0', (mover, next) => {
+    test('an empty kind that has moved twice is served from its last store, and can be moved back', {
+      timeout: 300_000,
+    }, async () => {
+      const [main, second, third] = [await openCluster(), await openCluster(), await openCluster()];
+      await stop(await main.startApp(mover, 'a', serveOne));
+      expect(await move(main, second, undefined, mover)).toMatchObject({ status: 0 });
+      expect(await move(second, third, undefined, mover)).toMatchObject({ status: 0 });
+      const node = await main.startApp(next, 'b', serveOne, { input: { at: third.store } });
+      await node.call(async ({ served }) => void (await served.create('k')));
+      await stop(node);
+      expect((await move(third, second, undefined, next)).stdout).toContain('_entity: 1 row\n');
+      const last = await main.startApp(next, 'c', serveOne, { input: { at: second.store } });
+      expect(await last.call(({ served }) => served.list())).toMatchObject([{ key: 'k' }]);
     });
+  });
+
+  describeLastRelease('`chartmesh move` in a cluster with release', () => {
+    test.each([
+      [LAST_RELEASE, 'today'],
+      ['today', LAST_RELEASE],
+    ] as const)(
+      'the command of %s moves a kind while a node of %s serves another one',
+      async (mover, build) => {
+        const [from, to] = [await openCluster(), await openCluster()];
+        const first = await from.startApp(build, 'a', serveOne);
+        await first.call(async ({ served }) => void (await served.create('k')));
+        await stop(first);
+        await from.startApp(build, 'b', serveOne, { input: { name: 'orders' } });
+        const { stdout, stderr } = await move(from, to, undefined, mover);
+        expect(stdout, stderr).toContain('chartmesh_entity: 1 row\n');
+      },
+    );
   });
 });

@@ -1,14 +1,14 @@
-/** Rooms with children, delays and invocations move to and from nodes of 0.6.0. */
+/** Rooms with children, delays and invocations move to and from nodes of the last release. */
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
 import { eventFor, machineOf, reorderRegions } from '../../campaigns/moves/plain.ts';
-import type { Rooms } from '../../src/entries/sharding.ts';
+import { LAST_RELEASE } from '../../harness/release.mjs';
+import type { Rooms } from '../../src/rooms/index.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { type Build, Member, type Scene } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
-const OLD = '0.6.0';
 const HOUR_MS = 3_600_000;
 
 /** Returns a function that starts a node, lets it serve, and stops the previous node. */
@@ -32,7 +32,7 @@ function deploys() {
 }
 
 async function serveGenerated(
-  { cluster, sharding, xstate }: Scene,
+  { cluster, rooms, xstate }: Scene,
   source: string,
   seeds: number[],
   roundMs: number,
@@ -40,8 +40,8 @@ async function serveGenerated(
   const loaded = { exports: {} as { machineOf: typeof machineOf } };
   new Function('module', 'require', source)(loaded, () => xstate);
   for (const seed of seeds) {
-    const machine = loaded.exports.machineOf(seed, roundMs, true);
-    const kind = sharding.rooms(cluster, { name: `seed-${seed}`, machine });
+    const machine = loaded.exports.machineOf(seed, roundMs, false);
+    const kind = rooms(cluster, { name: `seed-${seed}`, machine });
     Reflect.set(globalThis, `seed-${seed}`, kind);
     await kind.list();
   }
@@ -49,7 +49,7 @@ async function serveGenerated(
 
 /** The second version adds a listener before the first, a delay, and a field for `onSnapshot`. */
 async function serveTable(
-  { cluster, sharding, xstate, machine: { reply } }: Scene,
+  { cluster, rooms, xstate, machine: { reply } }: Scene,
   isSecond: boolean,
 ) {
   const {
@@ -71,7 +71,11 @@ async function serveTable(
   type Facts = { context: { score: number; saved: ReturnType<typeof xstate.createActor> } };
   const config: object = {
     context: isSecond ? { score: 0 } : {},
-    entry: assign(({ spawn }) => ({ saved: spawn('save'), guest: spawn('score') })),
+    entry: assign(({ spawn, self }) => ({
+      ...{ saved: spawn('save'), guest: spawn('score') },
+      // XState does not persist a reference in a map, so the move has to mark it.
+      seats: new Map([['host', self]]),
+    })),
     invoke: [
       ...(isSecond ? [{ src: 'metrics' }] : []),
       { src: 'prices', onError: { actions: 'log' } },
@@ -89,7 +93,7 @@ async function serveTable(
       },
     },
   };
-  const kind = sharding.rooms(cluster, {
+  const kind = rooms(cluster, {
     name: 'tables',
     machine: createMachine(config, { actors }),
   });
@@ -107,7 +111,7 @@ async function play(_: Scene, name: string, isNew: boolean, events: { type: stri
   return { reply, state: [state?.value, state?.context.trace] };
 }
 
-describeRelease(OLD, 'rooms that move beside release', () => {
+describeLastRelease('rooms that move beside release', () => {
   test('rooms of randomly generated machines behave like plain XState while they move to and from the release', {
     timeout: 180_000,
   }, async () => {
@@ -120,10 +124,12 @@ describeRelease(OLD, 'rooms that move beside release', () => {
     }).outputFiles;
     const seeds = Array.from({ length: 16 }, (_, at) => at + 1);
     const plain = seeds.map((seed) =>
-      createActor(machineOf(seed, HOUR_MS, true), { clock: new SimulatedClock() }).start(),
+      createActor(machineOf(seed, HOUR_MS, false), { clock: new SimulatedClock() }).start(),
     );
     const [deploy, random] = [deploys(), seededRandom(1)];
-    for (const [turn, build] of ([OLD, 'today', OLD, 'today'] as const).entries()) {
+    for (const [turn, build] of (
+      [LAST_RELEASE, 'today', LAST_RELEASE, 'today'] as const
+    ).entries()) {
       const member = await deploy(build, (next) =>
         next.run(serveGenerated, String(bundled?.text), seeds, HOUR_MS),
       );
@@ -143,9 +149,8 @@ describeRelease(OLD, 'rooms that move beside release', () => {
   });
 
   test.each([
-    [OLD, OLD],
-    [OLD, 'today'],
-    ['today', OLD],
+    [LAST_RELEASE, 'today'],
+    ['today', LAST_RELEASE],
     ['today', 'today'],
   ] as const)(
     'a room keeps its children in a deploy that adds an invocation and a delay to its machine, from %s to %s',

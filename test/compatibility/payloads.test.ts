@@ -1,8 +1,8 @@
-/** Long lists and bursts of replies between today's nodes and those of earlier releases. */
+/** Long lists and bursts of replies between today's nodes and those of the last release. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { describeReleases, isSince } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 /** A node with an actor of its name, which answers a number with as many rows, and else counts. */
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
@@ -48,53 +48,37 @@ function exchange(from: Member, to: string, count: number) {
   );
 }
 
-function testOldLimit(release: Release): void {
-  test('a list beyond the old limit is refused in both directions, and a list within it arrives', async () => {
-    const old = await start(release, 'old');
+describeLastRelease('payloads beside release', () => {
+  test('a list of 200,000 values arrives in both directions', async () => {
+    const old = await start(LAST_RELEASE, 'old');
     const today = await start('today', 'today', [old.id]);
-    for (const [from, to] of [
-      [old, 'today'],
-      [today, 'old'],
-    ] as const) {
-      expect(await exchange(from, to, 5_000)).toEqual(['NOT_SERIALIZABLE', 'not_serializable']);
-      expect(await exchange(from, to, 1_585)).toEqual([1_585, 1_585]);
-    }
+    expect(await exchange(old, 'today', 5_000)).toEqual([5_000, 5_000]);
+    expect(await exchange(today, 'old', 5_000)).toEqual([5_000, 5_000]);
   });
 
-  test('the first call of a guest with a long list is refused only for the old node', async () => {
-    const home = await start('today', 'home');
-    await start(release, 'old', [home.id]);
-    await start('today', 'new', [home.id]);
-    for (const name of ['old', 'new']) await exchange(home, name, 1);
-    const outcomes = await home.run(async ({ chartmesh }, seed) => {
-      const guest = await chartmesh.createGuest({
-        seeds: [seed],
-        clusterSecret: 'a secret of both builds',
-      });
-      const ask = (name: string, count: number) =>
-        guest.actors
-          .whereis(name)
-          ?.ask(new Array(count).fill(1), { timeoutMs: 60_000 })
-          .catch((error) => error.code);
-      return [await ask('old', 100_000), await ask('old', 60_000), await ask('new', 100_000)];
-    }, home.id);
-    expect(outcomes).toEqual(['NOT_SERIALIZABLE', 60_000, 100_000]);
-  });
-}
-
-function testPayloads(release: Release): void {
-  if (isSince('1.2.0', release)) {
-    test('a list beyond the old limit arrives in both directions', async () => {
-      const old = await start(release, 'old');
-      const today = await start('today', 'today', [old.id]);
-      expect(await exchange(old, 'today', 5_000)).toEqual([5_000, 5_000]);
-      expect(await exchange(today, 'old', 5_000)).toEqual([5_000, 5_000]);
-    });
-  } else testOldLimit(release);
+  test.each([
+    [LAST_RELEASE, 'today'],
+    ['today', LAST_RELEASE],
+  ] as const)(
+    'a guest of %s sends a long list in its first call to a node of %s that is not its seed',
+    async (guestBuild, nodeBuild) => {
+      const seed = await start(nodeBuild, 'seed');
+      await start(nodeBuild, 'other', [seed.id]);
+      await exchange(seed, 'other', 1);
+      const script = await Member.fork(guestBuild);
+      onTestFinished(() => script.kill());
+      const length = script.run(async ({ chartmesh }, id) => {
+        const clusterSecret = 'a secret of both builds';
+        const { actors } = await chartmesh.createGuest({ seeds: [id], clusterSecret });
+        return actors.whereis('other')?.ask(new Array(100_000).fill(1), { timeoutMs: 30_000 });
+      }, seed.id);
+      expect(await length).toBe(100_000);
+    },
+  );
 
   test('an old caller gets all replies of a burst that fits into the send queue', async () => {
     const today = await start('today', 'today');
-    const old = await start(release, 'old', [today.id]);
+    const old = await start(LAST_RELEASE, 'old', [today.id]);
     await exchange(old, 'today', 1);
     const lengths = await old.run(async ({ actors }) => {
       const ask = () => actors.whereis('today')?.ask(500, { timeoutMs: 60_000 });
@@ -103,6 +87,4 @@ function testPayloads(release: Release): void {
     });
     expect(lengths).toEqual(new Array(150).fill(500));
   });
-}
-
-describeReleases('payloads beside release', testPayloads, { since: '1.0.0' });
+});

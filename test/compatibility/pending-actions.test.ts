@@ -2,12 +2,11 @@
  * A process dies during an inline action, and another release runs the actions that were pending.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { type Release, releaseFolder } from '../../harness/release.mjs';
-import { ROOT } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
-import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
-import { describeReleases } from './release.ts';
+import { type Build, folderOf } from './member.ts';
+import { describeStores } from './mixed-cluster.ts';
+import { describeDeploys } from './release.ts';
 
 /**
  * The reply to a plain actor is stored as a pending action too. Its function belongs to chartmesh,
@@ -15,7 +14,7 @@ import { describeReleases } from './release.ts';
  */
 const PROGRAM = `
   import { Cluster, reply } from 'chartmesh';
-  import { entities, postgresStore } from 'chartmesh/durable';
+  import * as durable from 'chartmesh/durable';
   import pg from 'pg';
   import { createMachine, fromTransition, createActor } from 'xstate';
   const [options, port, mode] = process.argv.slice(1);
@@ -29,9 +28,17 @@ const PROGRAM = `
       look: { actions: reply(() => 'fits') },
     },
   });
-  const store = postgresStore(new pg.Pool({ ...JSON.parse(options), allowExitOnIdle: true }));
+  const place = JSON.parse(options);
+  const store = typeof place === 'string'
+    ? durable.sqliteStore(place)
+    : durable.postgresStore(new pg.Pool({ ...place, allowExitOnIdle: true }));
   await Cluster.start({ nodeName: 'shop', host: '127.0.0.1', port: Number(port) });
-  const order = entities(Cluster, { name: 'orders', machine, store }).get('o-1');
+  const kind = { name: 'orders', machine, input: (key) => ({ key }) };
+  // Release 0.1.0-b has no defineKind.
+  const orders = durable.defineKind
+    ? durable.entities(Cluster, durable.defineKind(kind), { store })
+    : durable.entities(Cluster, { ...kind, store });
+  const order = orders.get('o-1');
   const replyTo = Cluster.actors.expose(createActor(fromTransition(() => null, null)).start());
   if (mode === 'crash') order.send({ type: 'pay', replyTo });
   else {
@@ -39,31 +46,19 @@ const PROGRAM = `
     await Cluster.stop();
   }`;
 
-async function expectToContinue(before: string, after: string): Promise<void> {
-  const server = await PostgresServer.start();
-  onTestFinished(() => server.stop());
-  const [options, port] = [JSON.stringify(server.options), await freePort()];
-  const run = async (cwd: string, mode: string) => {
-    const args = ['--input-type=module', '-e', PROGRAM, options, `${port}`, mode];
-    const program = new Program(args, { cwd });
-    onTestFinished(() => program.dispose());
-    expect(await program.exit(), program.log).toBe(0);
-    return program.stdout.trim().split('\n').sort();
-  };
-  expect(await run(before, 'crash')).toEqual(['charge']);
-  expect(await run(after, 'continue')).toEqual(['charge', 'fits']);
-}
-
-describePostgres('pending inline actions', () => {
-  describeReleases('in a deploy between today’s build and release', testDeploys, {
-    since: '0.1.0-b',
+describeDeploys('inline actions that a crash has left pending', '0.1.0-b', (from, to) => {
+  describeStores((openCluster) => {
+    test('run again, and the entity answers', async () => {
+      const [place, port] = [JSON.stringify((await openCluster()).store), await freePort()];
+      const run = async (build: Build, mode: string) => {
+        const args = ['--input-type=module', '-e', PROGRAM, place, `${port}`, mode];
+        const program = new Program(args, { cwd: folderOf(build) });
+        onTestFinished(() => program.dispose());
+        expect(await program.exit(), program.log).toBe(0);
+        return program.stdout.trim().split('\n').sort();
+      };
+      expect(await run(from, 'crash')).toEqual(['charge']);
+      expect(await run(to, 'continue')).toEqual(['charge', 'fits']);
+    });
   });
 });
-
-function testDeploys(release: Release): void {
-  test('that a crash of the release has left behind run on today’s build', () =>
-    expectToContinue(releaseFolder(release), ROOT));
-  if (release === '0.1.0-b') return;
-  test('that a crash of today’s build has left behind run on the release', () =>
-    expectToContinue(ROOT, releaseFolder(release)));
-}

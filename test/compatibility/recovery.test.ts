@@ -1,15 +1,10 @@
-/**
- * The step outputs that a halted entity keeps, and reopened entities, after `kill -9`, after a
- * rollback to 0.4.0, and in a mixed cluster.
- */
+/** The step outputs that a halted entity keeps, and reopened entities, after `kill -9`. */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import type { Build, StartedMember } from './member.ts';
-import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
+import { describeStores, type MixedCluster } from './mixed-cluster.ts';
+import { describeDeploys } from './release.ts';
 import { bodyOf } from './workflows.ts';
-
-const OLD = '0.4.0';
 
 /** With `hasBug`, an order throws on its charge, and its label waits for `print`. */
 function program({ cluster, durable, machine, xstate, build, record }: AppScene, hasBug = false) {
@@ -81,15 +76,15 @@ async function replace(site: MixedCluster, node: Node, build: Build): Promise<No
 }
 
 /** Halts an order on its charge, lets its label end afterwards, and retries it in a new process. */
-async function resultAfterFix(site: MixedCluster, build: Build) {
-  const buggy = await site.startApp('today', 'a', program, { input: true });
+async function resultAfterFix(site: MixedCluster, from: Build, to: Build) {
+  const buggy = await site.startApp(from, 'a', program, { input: true });
   await buggy.call(async ({ orders }) => void (await orders.create('o')));
   await expect.poll(() => site.list('orders')).toMatchObject([{ halted: 'a bug in onDone' }]);
   await buggy.call(({ print }) => print());
   await expect
     .poll(async () => String(await bodyOf(site, 'orders', 'o')))
     .toContain('label of the buggy process');
-  const fixed = await replace(site, buggy, build);
+  const fixed = await replace(site, buggy, to);
   expect(await fixed.call(({ orders }) => orders.retry('o', { timeoutMs: 30_000 }))).toBe(true);
   return fixed.call(({ orders }) => orders.get('o').result());
 }
@@ -126,40 +121,25 @@ const callsOf = (site: MixedCluster) =>
     .sort();
 const countKeys = (site: MixedCluster) => new Set(site.effects().map(({ key }) => key)).size;
 
-describeStores((openCluster) => {
-  test('the step outputs that a halted entity keeps survive kill -9, so `retry` does not call the steps again', async () => {
-    const site = await openCluster();
-    expect(await resultAfterFix(site, 'today')).toEqual({
-      charge: 'charge of the buggy process',
-      label: 'label of the buggy process',
-    });
-    expect(callsOf(site)).toEqual(['charge on today', 'label on today']);
-  });
-
-  describeRelease(OLD, 'release', () => {
-    test('ignores the step outputs that a halted entity keeps, and repeats the calls with the same idempotency keys', async () => {
+describeDeploys('halted and reopened entities', '0.5.0', (from, to) => {
+  describeStores((openCluster) => {
+    test('`retry` uses the step outputs that a halted entity has kept, and does not call the steps again', async () => {
       const site = await openCluster();
-      expect(await resultAfterFix(site, OLD)).toEqual({
-        charge: `charge of ${OLD}`,
-        label: `label of ${OLD}`,
+      expect(await resultAfterFix(site, from, to)).toEqual({
+        charge: 'charge of the buggy process',
+        label: 'label of the buggy process',
       });
-      expect(callsOf(site)).toEqual([
-        `charge on ${OLD}`,
-        'charge on today',
-        `label on ${OLD}`,
-        'label on today',
-      ]);
-      expect(countKeys(site)).toBe(2);
+      expect(callsOf(site)).toEqual([`charge on ${from}`, `label on ${from}`]);
     });
 
-    test('runs an entity that today’s build has reopened, and a repeated `reopen` after the next upgrade is not applied again', async () => {
+    test('a reopened entity runs its step under a new idempotency key, and a repeated `reopen` is not applied again', async () => {
       const site = await openCluster();
-      const today = await site.startApp('today', 'a', program);
-      await decline(today, 'c');
-      expect(await reopen(today, 'c')).toBe(true);
+      const first = await site.startApp(from, 'a', program);
+      await decline(first, 'c');
+      expect(await reopen(first, 'c')).toBe(true);
 
-      const old = await replace(site, today, OLD);
-      const history = await old.call(async ({ claims }) => {
+      const next = await replace(site, first, to);
+      const history = await next.call(async ({ claims }) => {
         await claims.get('c').ask({ type: 'approve' }, { timeoutMs: 30_000 });
         await claims.get('c').result();
         return claims.get('c').history();
@@ -169,29 +149,9 @@ describeStores((openCluster) => {
         { to: 'paying' },
         { to: 'declined' },
       ]);
-      expect([callsOf(site), countKeys(site)]).toEqual([[`pay on ${OLD}`, 'pay on today'], 2]);
-      expect(await reopen(await replace(site, old, 'today'), 'c')).toBe(false);
-    });
-
-    test('refuses `reopen` for an entity that it owns, and the call succeeds once a new node owns the entity', async () => {
-      const site = await openCluster();
-      const old = await site.startApp(OLD, 'a', program);
-      const today = await site.startApp('today', 'b', program);
-      const keyOn = await site.keysOf('claims', [old, today]);
-      const key = keyOn(old);
-      await decline(today, key);
-      const body = await bodyOf(site, 'claims', key);
-      expect(await reopen(today, key)).toEqual({
-        name: 'EntityError',
-        reason: 'not_served',
-        delivered: 'no',
-      });
-      expect(await bodyOf(site, 'claims', key)).toEqual(body);
-      await decline(today, keyOn(old));
-      expect(callsOf(site)).toEqual([`pay on ${OLD}`, `pay on ${OLD}`]);
-
-      await stop(old);
-      expect(await reopen(today, key)).toBe(true);
+      expect(callsOf(site)).toEqual([`pay on ${from}`, `pay on ${to}`].sort());
+      expect(countKeys(site)).toBe(2);
+      expect(await reopen(next, 'c')).toBe(false);
     });
   });
 });

@@ -6,7 +6,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { describeRelease, PREVIOUS } from './release.ts';
+import { LAST_RELEASE } from '../../harness/release.mjs';
+import { describeLastRelease } from './release.ts';
 import { ReleasedSuite, RUN_LIMIT_MS } from './released-suite.ts';
 
 /**
@@ -49,9 +50,9 @@ const EXEMPTIONS: Record<string, string> = {};
  */
 const NEED_TICKS = ['test/cli/operate/kept-output-notes.test.ts'];
 
-describeRelease(PREVIOUS, 'the tests of release', () => {
+describeLastRelease('the tests of release', () => {
   function open(): ReleasedSuite {
-    const suite = new ReleasedSuite(PREVIOUS, ALIASES);
+    const suite = new ReleasedSuite(LAST_RELEASE, ALIASES);
     onTestFinished(() => suite.remove());
     return suite;
   }

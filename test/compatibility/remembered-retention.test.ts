@@ -1,13 +1,11 @@
-/**
- * Today's nodes record the retention periods of a kind in the store, and delay a shortening by a
- * day. 0.3.0 ignores that record, and today's nodes notice that 0.3.0 has served in between.
- */
+/** Nodes record the retention periods of a kind in the store, and delay a shortening by a day. */
 import { expect, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { App, AppScene } from './app.ts';
+import type { Build } from './member.ts';
 import { describeStores, type MixedCluster, stop } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
+import { describeDeploys, describeLastRelease, describeUpgrades } from './release.ts';
 
-const OLD = '0.3.0';
 const DAY_MS = 86_400_000;
 const LONG_MS = 90 * DAY_MS;
 /** On a busy host, a shorter lease could expire while its node still runs. */
@@ -60,42 +58,65 @@ async function age(site: MixedCluster) {
   await site.query(`update chartmesh_entity set since = since - ${month}, due = due - ${month}`);
 }
 
-describeRelease(OLD, 'the retention periods that are recorded in the store, with release', () => {
+const PENDING = { keepMs: 90, shortening: { since: expect.any(Number) } };
+const SHORTENING = { entities: PENDING, history: PENDING, historyMs: LONG_MS };
+
+/** Leaves two orders that finished a month ago, and are kept for 90 days. */
+async function leaveOrders(site: MixedCluster, build: Build): Promise<void> {
+  const first = await site.startApp(build, 'a', program, { config, input: LONG_MS });
+  await close(first, 'o-1', 'o-2');
+  await stop(first);
+  await age(site);
+}
+
+describeUpgrades('a shorter retention', '0.1.0-c', (release) => {
   describeStores((openCluster) => {
-    test('a rollback during a pending shortening loses no data, and the next upgrade restarts the one-day delay', async () => {
+    test('deletes nothing for a day', async () => {
       const site = await openCluster();
-      const first = await site.startApp(OLD, 'a', program, { config, input: LONG_MS });
-      await close(first, 'o-1', 'o-2');
-      await stop(first);
-      await age(site);
-
+      await leaveOrders(site, release);
       const typo = await site.startApp('today', 'b', program, { config, input: 90 });
-      const pending = { keepMs: 90, shortening: { since: expect.any(Number) } };
-      const expected = { entities: pending, history: pending, historyMs: LONG_MS };
-      await expect.poll(() => remembered(site)).toMatchObject(expected);
+      await expect.poll(() => remembered(site)).toMatchObject(SHORTENING);
+      const { until, since } = (await remembered(site)).entities.shortening;
+      expect(until - since).toBe(DAY_MS);
+      expect(await historiesOn(typo)).toEqual([2, 2]);
+    });
+  });
+});
+
+describeDeploys('a finished entity', '0.1.0-c', (from, to) => {
+  describeStores((openCluster) => {
+    test('is deleted after its `forgetAfterMs`', async () => {
+      const site = await openCluster();
+      const first = await site.startApp(from, 'a', program, { config, input: 2_000 });
+      await close(first, 'o-1');
+      await first.kill();
+      await site.startApp(to, 'a', program, { config, input: 2_000, replaces: first });
+      await expect.poll(() => site.list('orders')).toEqual([]);
+    });
+  });
+});
+
+describeLastRelease('the retention periods that are recorded in the store, with release', () => {
+  describeStores((openCluster) => {
+    test('a rollback and another upgrade do not restart the one-day delay of a shortening', async () => {
+      const site = await openCluster();
+      await leaveOrders(site, 'today');
+      const typo = await site.startApp('today', 'b', program, { config, input: 90 });
+      await expect.poll(() => remembered(site)).toMatchObject(SHORTENING);
       await stop(typo);
-      const before = await remembered(site);
-      expect(before.entities.shortening.until - before.entities.shortening.since).toBe(DAY_MS);
+      const { entities, history } = await remembered(site);
 
-      const old = await site.startApp(OLD, 'c', program, { config, input: LONG_MS });
-      await close(old, 'o-3');
-      expect(await historiesOn(old)).toEqual([2, 2, 2]);
-      await stop(old);
-      expect(await remembered(site)).toEqual(before);
-
-      const restartedAt = Date.now();
-      await site.startApp('today', 'd', program, { config, input: 90 });
-      const starts = async () => {
-        const { entities, history } = await remembered(site);
-        return Math.min(entities.shortening.since, history.shortening.since);
-      };
-      await expect.poll(starts).toBeGreaterThanOrEqual(restartedAt);
-      expect(await remembered(site)).toMatchObject(expected);
+      for (const build of [LAST_RELEASE, 'today'] as const) {
+        const node = await site.startApp(build, 'c', program, { config, input: 90 });
+        expect(await historiesOn(node)).toEqual([2, 2]);
+        await stop(node);
+        expect(await remembered(site)).toMatchObject({ entities, history });
+      }
     });
 
     test.each([
-      [OLD, 'today'],
-      ['today', OLD],
+      [LAST_RELEASE, 'today'],
+      ['today', LAST_RELEASE],
     ] as const)(
       'if a node of %s has a longer retention than a node of %s, the longer one applies',
       async (long, short) => {
@@ -106,7 +127,6 @@ describeRelease(OLD, 'the retention periods that are recorded in the store, with
         const canary = await site.startApp(short, 'b', program, { config, input: DAY_MS });
         const keyOn = await site.keysOf('orders', [keeper, canary]);
         await close(canary, keyOn(keeper), keyOn(canary));
-        // 0.3.0 writes its own retention for the history, which today's node corrects.
         const expected = { entities: { keepMs: LONG_MS }, historyMs: LONG_MS };
         await expect.poll(() => remembered(site)).toMatchObject(expected);
         expect(await historiesOn(keeper)).toEqual([2, 2, 2]);

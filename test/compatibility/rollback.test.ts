@@ -1,10 +1,10 @@
-/** A release and today's build replace each other on one store, and finish each other's work. */
+/** Each build finishes the work that another has left in the store when it crashed. */
 import { expect, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { Build, StartedMember } from './member.ts';
 import { describeStores, type MixedCluster } from './mixed-cluster.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
-import { describeRelease, describeReleases } from './release.ts';
+import { describeLastRelease, describeUpgrades } from './release.ts';
 
 const ROLES = ['asking', 'done', 'halted', 'long', 'paused', 'queued', 'running', 'short'];
 
@@ -101,16 +101,25 @@ function deadLetters(member: StartedMember, key: string) {
   );
 }
 
-describeReleases('the data of release', testDeploys, { since: '0.1.0-c' });
+describeUpgrades('steps, delays, histories and dead letters', '0.1.0-c', (release) => {
+  describeStores((openCluster) => {
+    test('the work that the release has left is finished', async () => {
+      const site = await openCluster();
+      const old = await site.startShop(release, 'first');
+      const work = await leaveWork(site, old, 'first');
+      await expectWorkToFinish(site, await site.startShop('today', 'upgrade', old), work);
+    });
+  });
+});
 
-function testDeploys(release: Release): void {
+describeLastRelease('the data of release', () => {
   describeStores((openCluster) => {
     test('survives an upgrade, a rollback and another upgrade', async () => {
       const site = await openCluster();
-      let member = await site.startShop(release, 'first');
+      let member = await site.startShop(LAST_RELEASE, 'first');
       const deploys: readonly (readonly [leaver: string, next: Build, name: string])[] = [
         ['first', 'today', 'upgrade'],
-        ['upgrade', release, 'rollback'],
+        ['upgrade', LAST_RELEASE, 'rollback'],
         ['rollback', 'today', 'last'],
       ];
       for (const [leaver, build, name] of deploys) {
@@ -119,43 +128,5 @@ function testDeploys(release: Release): void {
         await expectWorkToFinish(site, member, work);
       }
     }, 300_000);
-  });
-}
-
-describeRelease('0.1.0-c', 'stored deferred events (format 3) and a rollback to release', () => {
-  describeStores((openCluster) => {
-    test('an entity is unreadable after a rollback only if it has deferred events, and those survive until the next upgrade', async () => {
-      const site = await openCluster();
-      let member = await site.startShop('0.1.0-c', 'first');
-      const deploy = async (build: Build) => {
-        await member.kill();
-        member = await site.startShop(build, build, member);
-        return ordersAt(member);
-      };
-      const keys = ['emptied', 'waiting'];
-      for (const key of keys) {
-        await ordersAt(member).create(key, 'ann');
-        await ordersAt(member).ask(key, { type: 'hold' });
-      }
-
-      let orders = await deploy('today');
-      for (const key of keys) {
-        for (const text of ['a', 'b']) await orders.post(key, { type: 'note', text }, text);
-      }
-      await expect.poll(() => site.query('select 1 from chartmesh_inbox')).toEqual([]);
-      await orders.ask('emptied', { type: 'resume' });
-
-      orders = await deploy('0.1.0-c');
-      expect(await orders.ask('emptied', { type: 'note', text: 'c' })).toBe(3);
-      await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('does not fit');
-      await orders.post('waiting', { type: 'note', text: 'c' }, 'c');
-
-      orders = await deploy('today');
-      await orders.ask('waiting', { type: 'resume' });
-      await expect
-        .poll(async () => (await orders.snapshot('waiting'))?.context.log)
-        .toEqual(['a', 'b', 'c']);
-      expect(await deadLetters(member, 'waiting')).toEqual([]);
-    }, 120_000);
   });
 });

@@ -1,10 +1,9 @@
-/** Services on real processes, in a cluster whose seed is a node of a release without services. */
+/** Services on real processes, in a cluster whose seed is a node of the last release. */
 import { expect, onTestFinished, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { resultsOf } from './outputs.ts';
-import { describeRelease } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
-const OLD = '1.0.0';
 const clusterSecret = 'a secret of both builds';
 
 async function start(build: Build, nodeName: string, seeds: string[] = []) {
@@ -18,9 +17,9 @@ async function start(build: Build, nodeName: string, seeds: string[] = []) {
   return member;
 }
 
-/** A replica replies with its name. The name also selects its version. */
+/** A replica replies with its name. The name also selects its build and its methods. */
 async function replica(name: string, seeds: string[]) {
-  const member = await start('today', name, seeds);
+  const member = await start(name.startsWith('old') ? LAST_RELEASE : 'today', name, seeds);
   await member.run(async ({ actors }, name) => {
     const get = async () => {
       await new Promise((resolve) => setTimeout(resolve, 5));
@@ -50,30 +49,11 @@ function load(gateway: Member, method: string, rounds: number) {
   );
 }
 
-/** The caller repeats an ask after `busy`, as programs had to. Each ask must still run once. */
-const OWN_RETRY = `
-import { createSimulation } from 'chartmesh/testing';
-const sim = createSimulation({ seed: 1, nodes: 1, config: { limits: { maxMailbox: 1 } } });
-sim.start();
-await sim.waitForConvergence();
-const { actors } = sim.node('n1').cluster;
-const pause = (ms) => new Promise((resolve) => sim.clock.setTimeout(resolve, ms));
-const [runs, reasons] = [[], new Set()];
-actors.behaviors.register('work', (id) => pause(100).then(() => runs.push(id)));
-for (const _ of [1, 2]) await sim.settle(actors.spawn('work').then((ref) => actors.group('g').join(ref)));
-const ask = (id) => actors.group('g').ask(id).catch(({ reason, delivered }) => {
-  reasons.add(reason + ' ' + delivered);
-  return pause(30).then(() => ask(id));
-});
-await sim.settle(Promise.all([1, 2, 3, 4, 5].map(ask)));
-const result = [runs.sort(), [...reasons]];
-`;
-
-describeRelease(OLD, 'services beside a node of release', () => {
+describeLastRelease('services beside a node of release', () => {
   test('a deploy that adds a method fails no call, and a broken replica fails under 5 %', {
     timeout: 300_000,
   }, async () => {
-    const old = await start(OLD, 'seed');
+    const old = await start(LAST_RELEASE, 'seed');
     const gateway = await start('today', 'gateway', [old.id]);
     const seeds = [old.id, gateway.id];
     const first = [await replica('old-0', seeds), await replica('old-1', seeds)];
@@ -105,7 +85,7 @@ describeRelease(OLD, 'services beside a node of release', () => {
   });
 
   test('a guest that knows only the older node calls a service, but cannot serve one', async () => {
-    const old = await start(OLD, 'seed');
+    const old = await start(LAST_RELEASE, 'seed');
     await replica('new-0', [old.id]);
     const script = await Member.fork('today');
     onTestFinished(() => script.kill());
@@ -123,10 +103,5 @@ describeRelease(OLD, 'services beside a node of release', () => {
       'new-0',
       expect.stringContaining('a guest can call services, but cannot serve "own"'),
     ]);
-  });
-
-  test('a caller that repeats the asks of a busy group gets `busy`, and each ask runs once', () => {
-    const expected = [[1, 2, 3, 4, 5], ['busy no']];
-    expect(resultsOf(OLD, OWN_RETRY)).toEqual([expected, expected]);
   });
 });

@@ -1,8 +1,8 @@
-/** Today's nodes start and stop beside the nodes of each release. */
+/** Today's nodes start and stop beside the nodes of the last release. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Release } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { describeReleases, isSince } from './release.ts';
+import { describeLastRelease } from './release.ts';
 
 /** A node with an actor that has the node's name, and is in the group `workers`. */
 async function startWorker(
@@ -35,12 +35,10 @@ async function startWorker(
   return member;
 }
 
-function testServices(release: Release): void {
-  const hasDrain = isSince('0.4.0', release);
-
+describeLastRelease('starts and stops beside nodes of release', () => {
   test('`start` resolves without waiting for the join timeout, and the names and groups of the old nodes are known by then', async () => {
-    const a = await startWorker(release, 'a');
-    await startWorker(release, 'b', [a.id]);
+    const a = await startWorker(LAST_RELEASE, 'a');
+    await startWorker(LAST_RELEASE, 'b', [a.id]);
     const joiner = await Member.fork('today');
     onTestFinished(() => joiner.kill());
     const known = await joiner.run(async ({ actors, cluster }, seed) => {
@@ -53,24 +51,30 @@ function testServices(release: Release): void {
     expect(known).toEqual([['a', 'b'], 2]);
   });
 
-  test('a stopping node answers the running asks of an old node, and refuses later ones as not delivered', async () => {
-    const a = await startWorker(release, 'a');
-    await startWorker('today', 'b', [a.id]);
-    const outcomes = await a.run(async ({ actors, until }) => {
-      const workers = actors.group('workers');
-      await until(workers.members$, ({ length }) => length === 2);
-      const running = actors.whereis('b')?.ask('stop');
-      await until(workers.members$, ({ length }) => length === 1);
-      const late = actors.whereis('b')?.ask('late');
-      const refusal = await late?.catch(({ reason, delivered }) => [reason, delivered]);
-      actors.whereis('b')?.send('finish');
-      return [await running, refusal, await workers.ask('any')];
-    });
-    expect(outcomes).toEqual(['b', [hasDrain ? 'stopping' : 'stopped', 'no'], 'a']);
-  });
+  test.each([
+    ['today', LAST_RELEASE],
+    [LAST_RELEASE, 'today'],
+  ] as const)(
+    'a stopping node of %s answers the running asks of a node of %s, and refuses later ones as not delivered',
+    async (stopping, caller) => {
+      const a = await startWorker(caller, 'a');
+      await startWorker(stopping, 'b', [a.id]);
+      const outcomes = await a.run(async ({ actors, until }) => {
+        const workers = actors.group('workers');
+        await until(workers.members$, ({ length }) => length === 2);
+        const running = actors.whereis('b')?.ask('stop');
+        await until(workers.members$, ({ length }) => length === 1);
+        const late = actors.whereis('b')?.ask('late');
+        const refusal = await late?.catch(({ reason, delivered }) => [reason, delivered]);
+        actors.whereis('b')?.send('finish');
+        return [await running, refusal, await workers.ask('any')];
+      });
+      expect(outcomes).toEqual(['b', ['stopping', 'no'], 'a']);
+    },
+  );
 
   test('an ask that is cut off when an old node stops fails with `node_down`, and its `delivered` is `maybe`', async () => {
-    const a = await startWorker(release, 'a', [], 500);
+    const a = await startWorker(LAST_RELEASE, 'a', [], 500);
     const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
     onTestFinished(() => b.kill());
     const failure = await b.run(({ actors }) =>
@@ -81,6 +85,4 @@ function testServices(release: Release): void {
     );
     expect(failure).toEqual(['node_down', 'maybe']);
   });
-}
-
-describeReleases('starts and stops beside nodes of release', testServices);
+});

@@ -1,14 +1,16 @@
-/** Debounced keys are repaired beside nodes of 1.1.0, and keep working after a rollback to it. */
+/** Debounced keys whose last job has failed are repaired after a deploy, and during one. */
 import { expect, test } from 'vitest';
-import type { AppScene } from './app.ts';
+import { LAST_RELEASE } from '../../harness/release.mjs';
+import type { App, AppScene } from './app.ts';
 import { describeStores, stop } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
+import { describeDeploys, describeLastRelease } from './release.ts';
 
-/** `serves` names the kinds that the node serves. The first job with each text fails. */
+/** `serves` names the kinds that the node serves. With `fails`, the first job with each text fails. */
 async function program({ cluster, durable, machine, record }: AppScene, serves: string[] = []) {
   const seen = new Set<string>();
   const index = ({ input: { page, text } }: { input: { page: string; text: string } }) => {
-    if (!seen.has(text) && seen.add(text)) throw new Error('status 503');
+    if (serves.includes('fails') && !seen.has(text) && seen.add(text))
+      throw new Error('status 503');
     record(text, page);
   };
   const job = durable.defineKind({
@@ -24,52 +26,63 @@ async function program({ cluster, durable, machine, record }: AppScene, serves: 
   return { soon: durable.entities<typeof kind>(cluster, { name: 'index.debounced' }) };
 }
 
-describeRelease('1.1.0', 'stale debounced keys in one cluster with release', () => {
+type Node = App<ReturnType<typeof program>>;
+
+const config = { leaseMs: 600_000 };
+
+const reach = (node: Node, state: string) =>
+  expect
+    .poll(() => node.call(async ({ soon }) => (await soon.get('home').snapshot())?.value))
+    .toBe(state);
+
+async function fail(node: Node): Promise<void> {
+  await node.call(({ soon }) =>
+    soon.get('home').ask({ type: 'run', input: { page: 'home', text: 'a' } }),
+  );
+  await reach(node, 'stale');
+}
+
+const retry = (node: Node) => node.call(({ soon }) => soon.retry('home', { failed: true }));
+
+describeDeploys('a stale debounced key', '1.1.0', (from, to) => {
   describeStores((openCluster) => {
-    test('keys are repaired after an upgrade, and run no old input after a rollback', async () => {
+    test('runs its input after `retry`', async () => {
       const site = await openCluster();
-      const config = { leaseMs: 600_000 };
-      const start = (build: '1.1.0' | 'today', name: string, ...input: string[]) =>
-        site.startApp(build, name, program, { config, input });
-      const old = await start('1.1.0', 'jobs', 'jobs');
-      const caller = await start('today', 'caller');
-      const reach = (state: string) =>
-        expect
-          .poll(() => old.call(async ({ soon }) => (await soon.get('home').snapshot())?.value))
-          .toBe(state);
-      const fail = async (text: string) => {
-        await old.call(({ soon }, input) => soon.get('home').ask({ type: 'run', input }), {
-          page: 'home',
-          text,
-        });
-        await reach('stale');
-      };
-      const retry = (from = caller, key = 'home') =>
-        from.call(
-          ({ soon }, id) => soon.retry(id, { failed: true }).catch((error) => error.reason),
-          key,
-        );
+      const first = await site.startApp(from, 'a', program, {
+        config,
+        input: ['jobs', 'keys', 'fails'],
+      });
+      await fail(first);
+      await stop(first);
 
-      const before = await start('1.1.0', 'before', 'keys');
-      await fail('a');
-      expect([await retry(), await retry(caller, 'missing')]).toEqual(['not_served', false]);
-      await stop(before);
-
-      const upgraded = await start('today', 'upgraded', 'keys');
-      await reach('stale');
-      expect([await retry(old), await retry()]).toEqual([false, true]);
-      await reach('idle');
-      await fail('b');
-      await stop(upgraded);
-
-      const rolledBack = await start('1.1.0', 'back', 'keys');
-      await fail('c');
-      await stop(rolledBack);
-
-      await start('today', 'again', 'keys');
-      expect(await retry()).toBe(true);
-      await reach('idle');
-      expect(site.effects().map(({ what }) => what)).toEqual(['a', 'c']);
+      const next = await site.startApp(to, 'b', program, { config, input: ['jobs', 'keys'] });
+      await reach(next, 'stale');
+      expect(await retry(next)).toBe(true);
+      await reach(next, 'idle');
+      expect(site.effects()).toEqual([{ build: to, what: 'a', key: 'home' }]);
     });
+  });
+});
+
+describeLastRelease('stale debounced keys in one cluster with release', () => {
+  describeStores((openCluster) => {
+    test.each([
+      [LAST_RELEASE, 'today'],
+      ['today', LAST_RELEASE],
+    ] as const)(
+      'a key on %s is repaired by a `retry` from %s, which runs its jobs',
+      async (keys, jobs) => {
+        const site = await openCluster();
+        const caller = await site.startApp(jobs, 'jobs', program, {
+          config,
+          input: ['jobs', 'fails'],
+        });
+        await site.startApp(keys, 'keys', program, { config, input: ['keys'] });
+        await fail(caller);
+        expect(await retry(caller)).toBe(true);
+        await reach(caller, 'idle');
+        expect(site.effects()).toEqual([{ build: jobs, what: 'a', key: 'home' }]);
+      },
+    );
   });
 });

@@ -1,11 +1,9 @@
-/** Today's build resumes from everything that the release had stored before it was killed. */
+/** Today's build resumes from everything that a release had stored before it was killed. */
 import { expect, test } from 'vitest';
 import type { KindName } from './kinds.mjs';
 import type { Member } from './member.ts';
 import { ask, describeStores, snapshot } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
-
-const OLD = '0.1.0-b';
+import { describeUpgrades } from './release.ts';
 
 /** For an ask that gets no answer before its process ends. */
 function askInVain(...args: Parameters<typeof ask>): void {
@@ -28,11 +26,11 @@ async function expectLedger(member: Member, numbers: readonly number[]): Promise
   expect(await snapshot(member, 'ledgers', 'l')).toMatchObject({ context: { got: { t: all } } });
 }
 
-describeRelease(OLD, 'today’s build, on the data stored by release', () => {
+describeUpgrades('entities that their first event has created', '0.1.0-b', (release) => {
   describeStores((openCluster) => {
     test('stored delays fire once without any call to the entity, and a long delay keeps its due time', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       await ask(old, 'orders', 'long', { type: 'reserve' });
       const [reserved] = await site.list('orders');
       expect(reserved).toMatchObject({ key: 'long', state: 'reserved', due: expect.anything() });
@@ -53,7 +51,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('an interrupted action runs again with the same idempotency key', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       askInVain(old, 'orders', 'o', { type: 'remind', crash: true });
       await old.ended();
       const key = site.effects()[0]?.key;
@@ -63,14 +61,14 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
       await expect
         .poll(() => site.effects())
         .toEqual([
-          { build: OLD, what: 'crash', key },
+          { build: release, what: 'crash', key },
           { build: 'today', what: 'crash', key },
         ]);
     });
 
     test('spawned and invoked children resume from their states', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       for (const type of ['wrap', 'pack', 'deliver', 'knock']) {
         await ask(old, 'orders', 'o', { type, grams: 40 });
       }
@@ -88,7 +86,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('interrupted invocations restart without any call to the entity, with the same idempotency keys', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       await ask(old, 'orders', 'parent', { type: 'pay' });
       for (const type of ['wrap', 'ship']) await ask(old, 'orders', 'child', { type });
       await expect
@@ -117,7 +115,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('messages and a forwarded request in flight arrive once and in order', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD, ['tellers']);
+      const old = await site.start(release, ['tellers']);
       const question = { type: 'question', n: 3, to: 'l' };
       for (const n of [1, 2]) await ask(old, 'tellers', 't', { type: 'note', n, to: 'l' });
       askInVain(old, 'tellers', 't', question, 'q');
@@ -138,7 +136,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
       'a %s that was delivered before its sender recorded the delivery does not arrive again',
       async (type) => {
         const site = await openCluster();
-        const old = await site.start(OLD);
+        const old = await site.start(release);
         const event = { type, n: 1, to: 'l', crash: true };
         askInVain(old, 'tellers', 't', event, 'e');
         await old.ended();
@@ -147,14 +145,14 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
         expect(await site.list('ledgers')).toMatchObject([{ key: 'l' }]);
 
         const today = await site.upgrade(old);
-        expect(await ask(today, 'tellers', 't', event, 'e')).toEqual({ n: 1, by: OLD });
+        expect(await ask(today, 'tellers', 't', event, 'e')).toEqual({ n: 1, by: release });
         await expectLedger(today, [1]);
       },
     );
 
     test('a forwarded ask whose `replyTo` the receiver has stored can still be answered', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       const question = { type: 'keep', n: 1, to: 'l' };
       askInVain(old, 'tellers', 't', question, 'q');
       await eventually(old, 'ledgers', 'l').toMatchObject({ context: { got: { t: [1] } } });
@@ -169,7 +167,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('`once` returns the first reply again, and refuses a different event', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       const add = (member: Member, text: string, once: string) =>
         ask(member, 'orders', 'o', { type: 'add', text }, once);
       expect([await add(old, 'a', 'first'), await add(old, 'b', 'last')]).toEqual([1, 2]);
@@ -187,7 +185,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('a halted entity waits for `retry`, and none of its messages is lost', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD, ['tellers']);
+      const old = await site.start(release, ['tellers']);
       for (const n of [1, 2]) await ask(old, 'tellers', 't', { type: 'note', n, to: 'l' });
       await ask(old, 'tellers', 't', { type: 'break' });
       const halted = [
@@ -209,7 +207,7 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
 
     test('a finished entity keeps its output, and a forgotten one starts afresh', async () => {
       const site = await openCluster();
-      const old = await site.start(OLD);
+      const old = await site.start(release);
       for (const key of ['finished', 'forgotten'])
         await ask(old, 'orders', key, { type: 'add', text: 'a' });
       await ask(old, 'orders', 'finished', { type: 'close' });
@@ -218,7 +216,9 @@ describeRelease(OLD, 'today’s build, on the data stored by release', () => {
       await old.kill();
 
       const today = await site.upgrade(old);
-      expect(await ask(today, 'orders', 'finished', { type: 'add', text: 'b' })).toEqual(['a']);
+      expect(await ask(today, 'orders', 'finished', { type: 'add', text: 'b' })).toEqual({
+        failed: 'finished',
+      });
       expect(await snapshot(today, 'orders', 'finished')).toMatchObject({
         status: 'done',
         value: 'closed',

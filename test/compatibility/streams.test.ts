@@ -1,9 +1,8 @@
-/** Streams on real processes, in a cluster with a node of the last release without streams. */
+/** Streams on real processes, between the last release and today's build. */
 import { expect, onTestFinished, test } from 'vitest';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { type Build, Member } from './member.ts';
-import { describeRelease } from './release.ts';
-
-const OLD = '1.1.0';
+import { describeLastRelease } from './release.ts';
 
 async function replica(build: Build, nodeName: string, seeds: string[] = []) {
   const member = await Member.start(build, {
@@ -24,36 +23,22 @@ async function replica(build: Build, nodeName: string, seeds: string[] = []) {
   return member;
 }
 
-describeRelease(OLD, 'streams beside a node of release', () => {
-  test('an old replica answers with one item or `not_serializable`, and stays in the cluster', async () => {
-    const old = await replica(OLD, 'old');
-    await replica('today', 'new', [old.id]);
-    const gateway = await replica('today', 'gateway', [old.id]);
+describeLastRelease('streams beside a node of release', () => {
+  test.each([
+    ['today', LAST_RELEASE],
+    [LAST_RELEASE, 'today'],
+  ] as const)('a node of %s reads all items from a replica of %s', async (reader, writer) => {
+    const { id } = await replica(writer, 'writer');
+    const gateway = await replica(reader, 'gateway', [id]);
     const results = await gateway.run(async ({ actors }) => {
-      const read = async (name: string, method: string) => {
+      const read = async (method: string) => {
         const items: unknown[] = [];
-        await actors.service(name).waitFor(method);
-        try {
-          for await (const item of actors.service(name).stream(method)) items.push(item);
-        } catch (error) {
-          items.push((error as { reason: string }).reason);
-        }
+        await actors.service('writer').waitFor(method);
+        for await (const item of actors.service('writer').stream(method)) items.push(item);
         return items;
       };
-      return Promise.all(['old', 'new'].flatMap((name) => [read(name, 'one'), read(name, 'many')]));
+      return Promise.all([read('one'), read('many')]);
     });
-    expect(results).toEqual([['only'], ['not_serializable'], ['only'], ['a', 'b']]);
-    const seen = await old.run(async ({ actors, events$ }) => {
-      const downs: unknown[] = [];
-      events$.subscribe((event) => event.type === 'node.down' && downs.push(event));
-      return [
-        downs,
-        await actors
-          .service('new')
-          .ask('many')
-          .catch(({ reason }) => reason),
-      ];
-    });
-    expect(seen).toEqual([[], 'not_serializable']);
+    expect(results).toEqual([['only'], ['a', 'b']]);
   });
 });

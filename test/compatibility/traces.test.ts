@@ -1,17 +1,9 @@
-/**
- * The stored trace of a job's attempts, and `retry` with `now: true`, in a cluster with release
- * 0.7.0, which supports neither.
- */
+/** Jobs that are done, halted or in a backoff, and the stored trace of their attempts. */
 import { expect, test } from 'vitest';
-import { describeSqlite } from '../support/sqlite.ts';
 import type { App, AppScene } from './app.ts';
 import { command } from './command.ts';
-import { describeStores, sqliteCluster, stop } from './mixed-cluster.ts';
-import { describeRelease } from './release.ts';
-
-const OLD = '0.7.0';
-/** On a busy machine, a shorter lease could move an entity to the other build. */
-const config = { leaseMs: 600_000, guestsMayManage: true };
+import { describeStores, stop } from './mixed-cluster.ts';
+import { describeDeploys, isSince } from './release.ts';
 
 /** The input decides how the first attempt ends. Each second attempt succeeds. */
 async function program({ cluster, durable, machine, record }: AppScene) {
@@ -45,75 +37,38 @@ const snapshot = (node: Node, key: string) =>
 const count = (node: Node, status: 'done' | 'delayed' | 'halted') =>
   node.call(({ mails }, wanted) => mails.count({ status: wanted }), status);
 
-describeRelease(OLD, 'the stored trace of a job’s attempts, with release', () => {
+const counts = (node: Node) =>
+  Promise.all([count(node, 'done'), count(node, 'halted'), count(node, 'delayed')]);
+
+describeDeploys('jobs with failed attempts', '0.6.0', (from, to) => {
   describeStores((openCluster) => {
-    test('after a rollback the release reads and continues traced jobs, and the jobs that it has written have an empty trace', async () => {
+    test('are unchanged, show the trace that was stored, and continue under their idempotency keys', async () => {
       const site = await openCluster();
       const keys = ['succeeds', 'fails', 'halts', 'waits'];
       const snapshots = (node: Node) => Promise.all(keys.map((key) => snapshot(node, key)));
-      const first = await site.startApp('today', 'a', program, { config });
+      const first = await site.startApp(from, 'a', program);
       for (const key of keys) await create(first, key, key);
-      const counts = (node: Node) =>
-        Promise.all([count(node, 'done'), count(node, 'halted'), count(node, 'delayed')]);
       await expect.poll(() => counts(first)).toEqual([2, 1, 1]);
-      await first.call(({ mails }) => mails.deliver('waits', { type: 'cancel' }, { by: 'ada' }));
-      expect(await command('today', first, ['show', 'mails/waits'])).toMatchObject([
-        { trace: { cancel: { by: 'ada' }, steps: [{ error: 'Error: 504' }] } },
-      ]);
-      expect(await command(OLD, first, ['show', 'mails/halts'])).toMatchObject([{ halted: '504' }]);
       const stored = await snapshots(first);
       await stop(first);
 
-      const old = await site.startApp(OLD, 'b', program, { config });
-      expect(await snapshots(old)).toEqual(stored);
-      await old.call(async ({ mails }) => {
-        await mails.retry('halts');
-        await mails.deliver('waits', { type: 'cancel', abort: true });
-      });
-      await expect.poll(() => counts(old)).toEqual([4, 0, 0]);
-      const unknown = { createdAt: null, cancel: null, steps: [], earlier: 0 };
-      expect((await command('today', old, ['show', 'mails/fails']))[0].trace).toEqual(unknown);
-      await create(old, 'old', 'halts');
-      await expect.poll(() => count(old, 'halted')).toBe(1);
-      await stop(old);
-
-      const last = await site.startApp('today', 'c', program, { config });
-      const traceOf = async (key: string) =>
-        (await command('today', last, ['show', `mails/${key}`]))[0].trace;
-      expect(await traceOf('fails')).toMatchObject({ steps: [{ attempts: 2 }] });
-      for (const key of ['halts', 'old']) expect(await traceOf(key)).toEqual(unknown);
-      const halts = site.effects().filter(({ key }) => key === 'halts');
-      expect(halts.map(({ build }) => build)).toEqual(['today', OLD]);
-      expect(halts[1]?.what).toBe(halts[0]?.what);
-    });
-  });
-
-  describeSqlite('in one cluster', () => {
-    test('a worker of 0.7.0 refuses `retry` with `now: true`, and its job stays in its backoff', async () => {
-      const site = sqliteCluster();
-      const [old, today] = await Promise.all([
-        site.startApp(OLD, 'old', program, { config }),
-        site.startApp('today', 'today', program, { config }),
-      ]);
-      const keyOn = await site.keysOf('mails', [old, today]);
-      const [onOld, onToday] = [keyOn(old), keyOn(today)];
-      for (const key of [onOld, onToday]) await create(old, key, 'waits');
-      await expect.poll(() => count(today, 'delayed')).toBe(2);
-      const now = (key: string) =>
-        today.call(
-          ({ mails }, id) =>
-            mails.retry(id, { now: true }).catch((error) => `${error.reason}: ${error.message}`),
-          key,
-        );
-      expect(await now(onOld)).toMatch(/^not_served: .*release may be older/);
-      await expect(command('today', today, ['retry', `mails/${onOld}`, '--now'])).rejects.toThrow(
-        'Upgrade the nodes that serve this kind',
+      const next = await site.startApp(to, 'b', program);
+      expect(await snapshots(next)).toMatchObject(stored);
+      const [{ trace }] = await command(to, next, ['show', 'mails/fails']);
+      expect(trace).toMatchObject(
+        isSince('1.0.0', from)
+          ? { steps: [{ attempts: 2 }] }
+          : { createdAt: null, cancel: null, steps: [], earlier: 0 },
       );
-      expect(await now(onToday)).toBe(true);
-      await expect.poll(() => count(today, 'done')).toBe(1);
-      expect((await snapshot(today, onOld))?.steps).toMatchObject([
-        { status: 'paused', attempt: 1 },
-      ]);
+      await next.call(({ mails }) =>
+        Promise.all([mails.retry('halts'), mails.retry('waits', { now: true })]),
+      );
+      await expect.poll(() => counts(next)).toEqual([4, 0, 0]);
+      for (const job of ['halts', 'waits']) {
+        const calls = site.effects().filter(({ key }) => key === job);
+        expect(calls.map(({ build }) => build)).toEqual([from, to]);
+        expect(calls[1]?.what).toBe(calls[0]?.what);
+      }
     });
   });
 });

@@ -1,4 +1,4 @@
-/** A program with what came after 0.2.0: child entities, resolutions, notes and stored traces. */
+/** A program with child entities, resolutions, history notes and stored trace contexts. */
 import { expect } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import type { MixedCluster } from './mixed-cluster.ts';
@@ -7,8 +7,7 @@ export type WorkflowsApp = App<ReturnType<typeof workflowsProgram>>;
 
 /**
  * A payment halts unless its process has called `accept`. An order runs the shipment whose key is
- * its input. On 0.2.0, a promise stands in for `runEntity`, so that the machine fits the record and
- * only its format can be refused.
+ * its input. Release 0.2.0 has no `runEntity`, so it can run only the payments.
  */
 export async function workflowsProgram(scene: AppScene) {
   const { build, cluster, durable, machine, xstate } = scene;
@@ -70,27 +69,16 @@ export async function workflowsProgram(scene: AppScene) {
   const payments = durable.defineKind({ name: 'payments', machine: payment, history });
   const shipments = durable.defineKind({ name: 'shipments', machine: shipment });
   const orders = durable.defineKind({ name: 'orders', machine: order });
-  let served: readonly { stop(): Promise<void> }[] = [];
-  const serve = async () => {
-    const all = [
-      durable.entities(cluster, payments),
-      durable.entities(cluster, shipments),
-      durable.entities(cluster, orders),
-    ];
-    served = all;
-    await Promise.all(all.map(({ started }) => started));
+  const served = {
+    payments: durable.entities(cluster, payments),
+    shipments: durable.entities(cluster, shipments),
+    orders: durable.entities(cluster, orders),
   };
-  await serve();
-  return {
-    payments: durable.entities<typeof payments>(cluster, { name: 'payments' }),
-    shipments: durable.entities<typeof shipments>(cluster, { name: 'shipments' }),
-    orders: durable.entities<typeof orders>(cluster, { name: 'orders' }),
-    accept: () => {
-      isAccepted = true;
-    },
-    serve,
-    stopServing: async () => void (await Promise.all(served.map((each) => each.stop()))),
+  await Promise.all(Object.values(served).map(({ started }) => started));
+  const accept = () => {
+    isAccepted = true;
   };
+  return { ...served, accept };
 }
 
 /** Creates a payment, and waits until it has halted. */

@@ -5,14 +5,12 @@ import { createServer, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
-import { releaseFolder } from '../../harness/release.mjs';
+import { LAST_RELEASE, releaseFolder } from '../../harness/release.mjs';
 import { replaced, sourceOf } from '../manual/programs/load-source.ts';
 import { installedProject } from '../package/framework-project.ts';
 import { packedTarball, ROOT } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program } from '../support/program.ts';
-
-export const OLD = '1.2.0';
 
 /** The files of the example and of its platform, in a project that has their packages. */
 export function answersProject() {
@@ -52,7 +50,7 @@ async function startProvider() {
 /** Starts a cluster whose seed is a node of the previous release. */
 export async function startAnswers() {
   const [project, provider] = [answersProject(), await startProvider()];
-  const release = JSON.stringify(pathToFileURL(join(releaseFolder(OLD), 'dist/index.js')));
+  const release = JSON.stringify(pathToFileURL(join(releaseFolder(LAST_RELEASE), 'dist/index.js')));
   const onOld = (source: string) =>
     source.replace("'chartmesh'", release).replace('./node.ts', './old-node.ts');
   project.write('mock.ts', provider.mock);

@@ -5,14 +5,14 @@ import { buildSync } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf, everyBlockOf } from '../../harness/manual/blocks.ts';
-import { describeRelease } from '../compatibility/release.ts';
+import { describeLastRelease } from '../compatibility/release.ts';
 import { replaced, sourceOf } from '../manual/programs/load-source.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNginx, startNginx } from '../support/nginx.ts';
 import type { Program } from '../support/program.ts';
 import { describeAgent, LONG } from './agent-project.ts';
-import { answersProject, OLD, startAnswers } from './answers-project.ts';
+import { answersProject, startAnswers } from './answers-project.ts';
 
 const CHAT = sourceOf('examples/answers/chat.ts');
 const SLOTS = 50;
@@ -154,7 +154,7 @@ describeAgent('the example with answers', () => {
     await expectCleanStop(launcher);
   });
 
-  describeRelease(OLD, 'beside nodes of release', () => {
+  describeLastRelease('beside nodes of release', () => {
     describeBrowser(
       'an answer survives a reload, a second tab and a deploy, can be stopped, and fails at a kill',
       () => {
@@ -305,12 +305,7 @@ describeAgent('the example with answers', () => {
       LONG,
       async () => {
         const { start, write, onOld, callOf } = await startAnswers();
-        const withoutNewNames = replaced(
-          replaced(CHAT, 'Cluster.waitUntil(answer.done);', ''),
-          ', maxWaitMs: 500',
-          '',
-        );
-        write('old-chat.ts', onOld(withoutNewNames));
+        write('old-chat.ts', onOld(CHAT));
         write(
           'old-caller.ts',
           onOld(`import { Cluster } from 'chartmesh';

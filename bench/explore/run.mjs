@@ -1,18 +1,17 @@
-// Compares the CPU time of a complete search of two faults with that of release 0.2.0. Each search
-// has a new process. A search that reaches the cap gives a lower bound of the ratio.
+// Compares the CPU time of a complete search of two faults with that of the last release. Each
+// search has a new process.
 //   node bench/explore/run.mjs [--seconds 180] [--only saga]
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readOptions, text, whole } from '../../harness/options.mjs';
-import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
+import { releaseDist } from '../support/release.mjs';
 
-const RELEASE = '0.2.0';
 const SCENARIOS = ['saga', 'transfer', 'dunning'];
-const MIN_RATIO = 10;
 
 const { seconds, only } = readOptions({
   /** The most CPU time of one search. */
@@ -20,12 +19,9 @@ const { seconds, only } = readOptions({
   only: text(undefined, SCENARIOS.join(', '), (name) => SCENARIOS.includes(name)),
 });
 
-const problem = releaseProblem(RELEASE);
-if (problem !== null) throw new Error(problem);
-buildRelease(RELEASE);
 const today = fileURLToPath(new URL('scenarios', import.meta.url));
 // Within the release's folder, `chartmesh` resolves to that release.
-const released = join(releaseFolder(RELEASE), `explore-${only ?? 'all'}`);
+const released = fileURLToPath(new URL(`../explore-${only ?? 'all'}`, releaseDist()));
 cpSync(today, released, { recursive: true });
 
 const results = (only ? [only] : SCENARIOS).map((name) => ({
@@ -38,20 +34,16 @@ console.table(
     scenario: name,
     runs: own.runs,
     'CPU s': shown(own),
-    'runs of 0.2.0': base.runs,
-    'CPU s of 0.2.0': shown(base),
+    'runs of the release': base.runs,
+    'CPU s of the release': shown(base),
   })),
 );
 console.log(JSON.stringify(machine()));
 showGoals(
   results.map(({ name, own, base }) => {
-    const says = `CPU time of ${name}, 0.2.0 / today${base.isComplete ? '' : ', a lower bound'}`;
-    const measured = own.isComplete ? base.seconds / own.seconds : 0;
-    return judged(
-      says,
-      { measured },
-      { atLeast: MIN_RATIO, ofRelease: own.isComplete || base.isComplete },
-    );
+    // A search that has reached the cap gives only a bound of the ratio.
+    const says = `CPU time of ${name} / ${LAST_RELEASE}${own.isComplete && base.isComplete ? '' : ', capped'}`;
+    return judged(says, { measured: own.seconds / base.seconds }, { atMost: 1.1, ofRelease: true });
   }),
 );
 

@@ -1,18 +1,17 @@
-// Starts, deploys and idle nodes of an application with many kinds, beside release 0.5.0:
+// Starts, deploys and idle nodes of an application with many kinds, beside the last release:
 //   node bench/kinds/run.mjs [--kinds 100] [--rounds 3] [--joins 1] [--only PART]
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import pg from 'pg';
 import { withProcesses } from '../../harness/fleet.mjs';
 import { readOptions, text, whole } from '../../harness/options.mjs';
-import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { cpuMsOf, postmasterOf } from '../support/process-usage.mjs';
+import { releaseDist } from '../support/release.mjs';
 import { median } from '../support/rounds.mjs';
 
-const RELEASE = '0.5.0';
 const PROGRAM = new URL('node.mjs', import.meta.url);
 /** The long lease keeps a node that is slow to start in the cluster. */
 const CONFIG = {
@@ -25,15 +24,15 @@ const IDLE_MS = 10_000;
 const JOIN_LIMIT_MS = 100_000;
 /** Each figure, and its goal as a ratio to the release. */
 const FIGURES = {
-  stopCalls: ['calls of the store when one of three nodes stops', 0.15],
-  joinCalls: ['calls of the store when it joins', 0.15],
-  turnMs: ['longest turn of an idle SQLite node, CPU ms', 0.05],
-  testMs: ['setting up testEntities, CPU ms', 0.6],
-  readyMs: ['first start until ready, CPU ms', 0.7],
+  stopCalls: ['calls of the store when one of three nodes stops', 1.1],
+  joinCalls: ['calls of the store when it joins', 1.1],
+  turnMs: ['longest turn of an idle SQLite node, CPU ms', 1.1],
+  testMs: ['setting up testEntities, CPU ms', 1.1],
+  readyMs: ['first start until ready, CPU ms', 1.1],
   serverMs: ['first start, CPU ms of PostgreSQL'],
   walKb: ['first start, kB of WAL'],
-  p99Ms: ['p99 of jobs while two nodes join, ms', 0.25],
-  idleBytes: ['bytes/s from PostgreSQL to three idle nodes', 0.15],
+  p99Ms: ['p99 of jobs while two nodes join, ms', 1.1],
+  idleBytes: ['bytes/s from PostgreSQL to three idle nodes', 1.1],
 };
 const PARTS = { calls, sqlite, tests, start, join };
 
@@ -45,16 +44,13 @@ const {
 } = readOptions({
   kinds: whole(100, { max: 1_000 }),
   rounds: whole(3),
-  // The part `join` has its own number of rounds, because it is slow on the old release.
+  // The part `join` has its own number of rounds, because it is slow.
   joins: whole(1),
   only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
 });
-const problem = releaseProblem(RELEASE);
-if (problem !== null) throw new Error(problem);
-buildRelease(RELEASE);
 const builds = [
   { before: [], found: {} },
-  { before: ['env', `BENCH_DIST=${pathToFileURL(`${releaseFolder(RELEASE)}/dist/`)}`], found: {} },
+  { before: ['env', `BENCH_DIST=${releaseDist()}`], found: {} },
 ];
 
 for (const part of only ? [only] : Object.keys(PARTS)) {
@@ -81,7 +77,11 @@ showGoals(
   rows
     .filter(({ atMost }) => atMost !== undefined)
     .map(({ what, today, release, atMost }) =>
-      judged(`${what} / ${RELEASE}`, { measured: today / release }, { atMost, ofRelease: true }),
+      judged(
+        `${what} / ${LAST_RELEASE}`,
+        { measured: today / release },
+        { atMost, ofRelease: true },
+      ),
     ),
 );
 

@@ -1,14 +1,15 @@
 // Benchmark of membership: the time to form a mesh, the time to notice a loss, and the costs of an
 // idle node and of guests.
 //   node bench/membership/run.mjs [--rounds 5] [--idle-seconds 10] [--only guests] [--json file]
-//     [--release 0.7.0], which the part `idle` then measures too
+//     [--release], with which the part `idle` measures the last release too
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createGuest } from '../../dist/index.js';
-import { readOptions, text, whole } from '../../harness/options.mjs';
-import { distOf, releaseOption } from '../support/beside.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { machine } from '../support/machine.mjs';
+import { releaseDist, TODAYS_DIST } from '../support/release.mjs';
 import { BenchNode, endFleet, startFleet } from './fleet.mjs';
 
 const PARTS = {
@@ -19,7 +20,7 @@ const PARTS = {
 };
 
 const { rounds, json, only, release, ...rest } = readOptions({
-  release: releaseOption(undefined),
+  release: flag,
   rounds: whole(5, { max: 1_000 }),
   'idle-seconds': whole(10, { max: 3_600 }),
   only: text(undefined, Object.keys(PARTS).join(' or '), (name) => Object.hasOwn(PARTS, name)),
@@ -90,7 +91,7 @@ async function measureIdle() {
   const bare = await bareProcessBytes();
   for (const size of [2, 5, 10]) {
     // The clusters of both builds run at the same time, so a busy moment affects both.
-    const builds = release ? [undefined, release] : [undefined];
+    const builds = release ? [undefined, LAST_RELEASE] : [undefined];
     const rows = await Promise.all(builds.map((build) => idleRow(size, build, bare)));
     for (const row of rows) print(row);
     results.idle.push(...rows);
@@ -100,7 +101,11 @@ async function measureIdle() {
 async function idleRow(size, build, bare) {
   // With one heartbeat per second, a short window holds enough heartbeats.
   const beats = { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 5 };
-  const { nodes } = await startFleet(size, { clusterSecret: SECRET, ...beats }, distOf(build));
+  const { nodes } = await startFleet(
+    size,
+    { clusterSecret: SECRET, ...beats },
+    build ? releaseDist() : TODAYS_DIST,
+  );
   // Waits for the end of the joining and of the checks of advertised addresses.
   await wait(3_000);
   const before = await usageOf(nodes);

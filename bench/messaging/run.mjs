@@ -1,13 +1,11 @@
 // Measures messages between two processes. Each round measures all variants in turn, including the
-// raw connection and release 0.1.0-a.
+// raw connection and the last release.
 //   node bench/messaging/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--only handler,release]
 //     [--payloads small,1k,64k,1m] [--phases one,64,256,sends] [--json file]
-//     [--release 0.7.0]
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { certificates } from '../../harness/certificates.mjs';
 import { flag, readOptions, text, whole } from '../../harness/options.mjs';
-import { releaseOption } from '../support/beside.mjs';
 import { showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
@@ -18,7 +16,6 @@ const values = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(1_000, { min: 50, max: 60_000 }),
   unpinned: flag,
-  release: releaseOption('0.1.0-a'),
   /** Selects the variants whose name contains one of these texts. */
   only: text('', 'parts of names, with commas', () => true),
   payloads: text('small,1k,64k,1m', 'names with commas', () => true),
@@ -58,10 +55,7 @@ const RELEASE = [
   { name: 'release, secret', ...ours, target: 'handler', secret: true },
   { name: 'release, machine', ...ours, target: 'machine', only: SMALL },
 ];
-const VARIANTS = [
-  ...TODAY.filter(isWanted),
-  ...ofRelease(RELEASE.filter(isWanted), values.release),
-];
+const VARIANTS = [...TODAY.filter(isWanted), ...ofRelease(RELEASE.filter(isWanted))];
 
 const { rounds, ms, unpinned, json } = values;
 const payloads = values.payloads.split(',');

@@ -1,5 +1,5 @@
-// Compares requests and sends with other messaging packages, the raw connection and release
-// 0.1.0-a, with both processes on one core. Then compares streams, which `--only streams` selects.
+// Compares requests and sends with other messaging packages, the raw connection and the last
+// release, with both processes on one core. Then compares streams, which `--only streams` selects.
 //   node bench/peers/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,1k,64k,1m]
 //     [--only nats] [--beside folder] [--json file]
 import { existsSync, writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ const values = readOptions({
   ),
   /** Selects the packages whose name begins with this text, or the streams. */
   only: text('', 'the beginning of a name, or streams', () => true),
-  /** Another commit, which then takes the place of release 0.1.0-a. */
+  /** Another commit, which then takes the place of the last release. */
   beside: text(undefined, 'the folder of a built checkout', (path) =>
     existsSync(`${path}/dist/parts.js`),
   ),

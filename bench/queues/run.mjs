@@ -1,4 +1,4 @@
-// Measures a backlog of jobs beside BullMQ, pg-boss and Graphile Worker, and beside 0.5.0 and 1.0.0.
+// Measures a backlog of jobs beside BullMQ, pg-boss, Graphile Worker and the last release.
 // It needs Linux, PostgreSQL and, for BullMQ on Redis, the program redis-server.
 //   node bench/queues/run.mjs [--rounds 3] [--only drain] [--jobs 2000,20000] [--workers 1,3] [--alone]
 //     [--size 10000] [--small-heap]
@@ -6,9 +6,10 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { Packages } from '../../harness/packages.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
-import { ofRelease } from '../support/release.mjs';
+import { ofRelease, TODAYS_DIST } from '../support/release.mjs';
 import { median } from '../support/rounds.mjs';
 import { LOADS } from './loads.mjs';
 import { measure } from './measure.mjs';
@@ -17,7 +18,7 @@ const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0', 'graphile-
 const OWN = {
   name: 'chartmesh',
   system: 'chartmesh',
-  dist: new URL('../../dist/', import.meta.url).href,
+  dist: TODAYS_DIST,
 };
 const ON_REDIS = 'BullMQ on Redis';
 const RIVALS = [
@@ -60,9 +61,8 @@ function rivals() {
   });
 }
 
-function release(name = '0.5.0') {
-  const found = ofRelease([{ ...OWN, name }], name);
-  return found.map((each) => ({ ...each, dist: new URL('.', each.parts).href }));
+function release() {
+  return ofRelease([{ ...OWN, name: LAST_RELEASE }]);
 }
 
 /** Runs the systems in turns. Prints and returns the medians of these figures, by system. */
@@ -120,7 +120,7 @@ function besideRelease(workload) {
   const title = `${values.size} ${workload}`;
   const options = { jobs: values.size, workload };
   const figures = ['perSecond', 'cpuMs', 'workerMs', 'rssMiB'];
-  return compare(title, [OWN, ...release('1.0.0')], options, figures);
+  return compare(title, [OWN, ...release()], options, figures);
 }
 
 async function loads() {
@@ -128,7 +128,7 @@ async function loads() {
   const bounds = { atMost: 1.1, ofRelease: true };
   for (const workload of Object.keys(LOADS)) {
     const rows = await besideRelease(workload);
-    found.push(...ratioGoals(`CPU time of ${workload}`, rows, 'cpuMs', '1.0.0', bounds));
+    found.push(...ratioGoals(`CPU time of ${workload}`, rows, 'cpuMs', LAST_RELEASE, bounds));
   }
   return found;
 }
@@ -157,20 +157,12 @@ async function posted() {
     { jobs: 10_000, isPosted: true },
     figures,
   );
-  return [
-    ...ratioGoals('statements of a posted job', rows, 'statements', '0.5.0', {
-      atMost: 0.4,
-      ofRelease: true,
-    }),
-    ...ratioGoals('its CPU time in worker and server', rows, 'cpuMs', '0.5.0', {
-      atMost: 0.75,
-      ofRelease: true,
-    }),
-    ...ratioGoals('peak RSS of the worker', rows, 'rssMiB', '0.5.0', {
-      atMost: 0.75,
-      ofRelease: true,
-    }),
-  ];
+  const bounds = { atMost: 1.1, ofRelease: true };
+  return Object.entries({
+    statements: 'statements of a posted job',
+    cpuMs: 'its CPU time in worker and server',
+    rssMiB: 'peak RSS of the worker',
+  }).flatMap(([figure, says]) => ratioGoals(says, rows, figure, LAST_RELEASE, bounds));
 }
 
 async function heap() {

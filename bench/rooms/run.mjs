@@ -1,22 +1,22 @@
 // Measures rooms: the CPU time of an ask beside a request to `actorHandler`, the heap of a room, and
-// a stop that hands observed rooms to another process. Also compares keyed requests with 0.4.0.
-//   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--brief] [--release 0.6.0]
+// a stop that hands observed rooms to another process. Also compares asks and keyed requests with
+// the last release.
+//   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--brief]
 // `--brief` measures only an ask beside the release, and the move of a room with a million values.
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { fork } from '../../harness/child-process.mjs';
 import { flag, readOptions, whole } from '../../harness/options.mjs';
-import { releaseOption } from '../support/beside.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { machine } from '../support/machine.mjs';
 import { ofRelease } from '../support/release.mjs';
 import { duels, median, rowsOf, short } from '../support/rounds.mjs';
 
-const { rounds, ms, unpinned, brief, release } = readOptions({
+const { rounds, ms, unpinned, brief } = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(1_000, { min: 50, max: 60_000 }),
   unpinned: flag,
   brief: flag,
-  release: releaseOption('0.6.0'),
 });
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
@@ -103,7 +103,7 @@ async function compareAsks(parts) {
   const all = ratios.map((ratio) => ratio.toFixed(2)).join(', ');
   judge(
     median(ratios) <= 1.05,
-    `an ask: ${median(ratios).toFixed(2)} of the CPU time of ${release} (${all}), goal 1.05`,
+    `an ask: ${median(ratios).toFixed(2)} of the CPU time of ${LAST_RELEASE} (${all}), goal 1.05`,
   );
 }
 
@@ -124,7 +124,7 @@ async function moveLargeRoom() {
 }
 
 console.log(machine());
-for (const { parts } of ofRelease([{}], release)) await compareAsks(parts);
+for (const { parts } of ofRelease([{}])) await compareAsks(parts);
 const moves = [];
 for (let round = 0; round < rounds; round += 1) moves.push(await moveLargeRoom());
 judge(
@@ -135,19 +135,19 @@ judge(
 if (brief) process.exit();
 
 const keyed = { file: file('../sharding/keyed.mjs'), carrier: 'mesh', isAssigned: true };
-const released = ofRelease([{ name: '0.4.0', ...keyed }], '0.4.0');
+const released = ofRelease([{ name: LAST_RELEASE, ...keyed }]);
 if (released.length > 0) {
   const shared = { rounds, isPinned: !unpinned, ms, payloads: ['small'], phases: ['1', '64'] };
   const [today] = rowsOf(
     await duels([{ name: 'today', ...keyed }, ...released], shared),
     ['small'],
-    '0.4.0',
+    LAST_RELEASE,
   );
   for (const metric of ['x1 asks/s', 'x64 asks/s']) {
     const ratio = today.ratios[metric];
     judge(
       ratio >= 0.9,
-      `${metric}: ${short(today.medians[metric])}, ${ratio.toFixed(2)} of 0.4.0, goal 0.9`,
+      `${metric}: ${short(today.medians[metric])}, ${ratio.toFixed(2)} of ${LAST_RELEASE}, goal 0.9`,
       { fails: true },
     );
   }

@@ -1,6 +1,6 @@
 // Measures keyed requests over each carrier, to an owner in the same process and in another
-// process. Compares plain asks, the raw connection, request and reply over NATS, and release
-// 0.1.0-a.
+// process. Compares plain asks, the raw connection, request and reply over NATS, and the last
+// release.
 //   node bench/sharding/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,bytes,1k]
 //     [--json file]
 import { execFileSync } from 'node:child_process';

@@ -1,19 +1,32 @@
-import { join } from 'node:path';
+// The last release is the baseline of all benchmarks.
 import { pathToFileURL } from 'node:url';
-import { buildRelease, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+import {
+  buildRelease,
+  LAST_RELEASE,
+  releaseFolder,
+  releaseProblem,
+} from '../../harness/release.mjs';
 
-/**
- * Returns copies of the variants that run on the build of a release, or none if the git history
- * lacks that release.
- */
-export function ofRelease(variants, release = '0.1.0-a') {
-  if (variants.length === 0) return [];
-  const problem = releaseProblem(release);
-  if (problem !== null) {
-    console.log(`release: skipped: ${problem}`);
-    return [];
-  }
-  buildRelease(release);
-  const parts = pathToFileURL(join(releaseFolder(release), 'dist/parts.js')).href;
-  return variants.map((variant) => ({ ...variant, parts }));
+export const TODAYS_DIST = new URL('../../dist/', import.meta.url).href;
+
+/** Builds the last release, and returns the URL of its `dist/`. Throws without a git history. */
+export function releaseDist() {
+  const problem = releaseProblem(LAST_RELEASE);
+  if (problem !== null) throw new Error(problem);
+  buildRelease(LAST_RELEASE);
+  return pathToFileURL(`${releaseFolder(LAST_RELEASE)}/dist/`).href;
+}
+
+/** Whether the git history has the last release. Otherwise prints that it is skipped. */
+export function hasRelease() {
+  const problem = releaseProblem(LAST_RELEASE);
+  if (problem !== null) console.log(`release: skipped: ${problem}`);
+  return problem === null;
+}
+
+/** Returns copies of the variants that run on the last release, or none if it cannot be built. */
+export function ofRelease(variants) {
+  if (variants.length === 0 || !hasRelease()) return [];
+  const dist = releaseDist();
+  return variants.map((variant) => ({ ...variant, dist, parts: `${dist}parts.js` }));
 }

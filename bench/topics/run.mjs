@@ -1,19 +1,20 @@
 // Topics beside Redis pub/sub and NATS: one process publishes, and the others subscribe. Needs the
 // programs redis-server and nats-server, which it starts on loopback. With `--release`, it
-// measures that release in their place.
+// measures the last release in their place.
 //
-//   npm run bench -- topics [--rounds 5] [--ms 1000] [--release 0.7.0]
+//   npm run bench -- topics [--rounds 5] [--ms 1000] [--release]
 import { spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { fork, spawn } from '../../harness/child-process.mjs';
 import { freePort } from '../../harness/free-port.mjs';
-import { readOptions, whole } from '../../harness/options.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { Packages } from '../../harness/packages.mjs';
-import { distOf, releaseOption } from '../support/beside.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion, startNatsServer } from '../support/nats-server.mjs';
+import { releaseDist, TODAYS_DIST } from '../support/release.mjs';
 import { median, short } from '../support/rounds.mjs';
 import { SYSTEMS } from './systems.mjs';
 
@@ -27,12 +28,12 @@ const TIMED_MESSAGES = 300;
 const { rounds, ms, release } = readOptions({
   rounds: whole(5),
   ms: whole(1_000),
-  release: releaseOption(undefined),
+  release: flag,
 });
 
-const variantOf = (system) => ({ name: system, system, dist: distOf() });
+const variantOf = (system) => ({ name: system, system, dist: TODAYS_DIST });
 const variants = release
-  ? [variantOf('chartmesh'), { name: release, system: 'chartmesh', dist: distOf(release) }]
+  ? [variantOf('chartmesh'), { name: LAST_RELEASE, system: 'chartmesh', dist: releaseDist() }]
   : Object.keys(SYSTEMS).map(variantOf);
 console.log(machine());
 const servers = release ? {} : await startServers();
@@ -49,7 +50,7 @@ console.table(
 const [[own, ...rivals]] = results;
 const bestRate = Math.max(...rivals.map(({ rate }) => rate));
 const bestLatency = Math.min(...rivals.map(({ latencyUs }) => latencyUs));
-const [other, ofRelease] = release ? [`release ${release}`, true] : ['the best rival', false];
+const [other, ofRelease] = release ? [`release ${LAST_RELEASE}`, true] : ['the best rival', false];
 showGoals([
   judged(
     `rate beside ${other}`,

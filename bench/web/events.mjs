@@ -34,39 +34,39 @@ export const LOADS = {
     name: '50 rooms of eight, small state',
     ...TABLES,
     items: 0,
-    beside: { '1.0.0': 1, '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+    beside: { release: 1.1, Colyseus: 4, 'whole views': null },
   },
   'large-rooms': {
     name: '50 rooms of eight, 20 kB',
     ...TABLES,
     items: 200,
-    beside: { '1.0.0': 1.1, '0.7.0': 1, Colyseus: null, 'whole views': null },
+    beside: { release: 1.1, Colyseus: null, 'whole views': null },
   },
   viewers: {
     name: '500 viewers, small state',
     ...AUDIENCE,
     items: 0,
-    beside: { '1.0.0': 1.1, '0.7.0': 0.8, Colyseus: 4, 'whole views': null },
+    beside: { release: 1.1, Colyseus: 4, 'whole views': null },
   },
   'large-viewers': {
     name: '500 viewers, 20 kB',
     ...AUDIENCE,
     items: 200,
-    beside: { '1.0.0': 1.1, '0.7.0': 1, Colyseus: null, 'whole views': 0.4 },
+    beside: { release: 1.1, Colyseus: null, 'whole views': 0.4 },
   },
   'shared-viewers': {
     name: '500 viewers, 20 kB in `shared`',
     ...AUDIENCE,
     items: 200,
     isShared: true,
-    beside: { '1.0.0': 0.35, Colyseus: null },
+    beside: { release: 1.1, Colyseus: null },
   },
   'huge-rooms': {
     name: '10 rooms of eight, 200 kB',
     ...TABLES,
     rooms: 10,
     items: 2_000,
-    beside: { '1.0.0': 0.55, Colyseus: null },
+    beside: { release: 1.1, Colyseus: null },
   },
   'shared-rooms': {
     name: '10 rooms of eight, 200 kB in `shared`',
@@ -74,7 +74,7 @@ export const LOADS = {
     rooms: 10,
     items: 2_000,
     isShared: true,
-    beside: { '1.0.0': 0.2, Colyseus: null },
+    beside: { release: 1.1, Colyseus: null },
   },
   drawing: {
     name: 'two drawings with eight viewers, 10,000 points in `shared`',
@@ -86,7 +86,7 @@ export const LOADS = {
     items: 10_000,
     change: 'points',
     isShared: true,
-    beside: { '1.0.0': 0.1, Colyseus: null },
+    beside: { release: 1.1, Colyseus: null },
   },
   churn: {
     name: '10 rooms with one viewer, in which all 200 rows change',
@@ -95,7 +95,7 @@ export const LOADS = {
     seats: 1,
     items: 200,
     change: 'all',
-    beside: { '1.0.0': 1.1, Colyseus: null },
+    beside: { release: 1.1, Colyseus: null },
   },
   personal: {
     name: '20 personal views in which all 200 rows change',
@@ -103,7 +103,7 @@ export const LOADS = {
     seats: 20,
     rows: 200,
     isPersonal: true,
-    beside: { '1.0.0': 1.1, '0.6.0': 1.3, '0.7.0': 1 },
+    beside: { release: 1.1, '0.7.0': 1 },
   },
   shared: {
     name: '150 equal views in which all 50 rows change',
@@ -111,11 +111,10 @@ export const LOADS = {
     seats: 150,
     rows: 50,
     isPersonal: false,
-    beside: { '1.0.0': 1.1, '0.7.0': 1 },
+    beside: { release: 1.1 },
   },
 };
-const RELEASES = ['0.6.0', '0.7.0', '1.0.0'];
-export const OTHERS = [...RELEASES, 'Colyseus', 'whole views'];
+export const OTHERS = ['release', 'Colyseus', 'whole views'];
 const TODAY = {
   name: 'today',
   join: joinWeb,
@@ -145,9 +144,7 @@ export async function compareEvents(rounds, loads, others) {
       table[name]["today's CPU time beside it"] = short(ratio.measured);
       const atMost = load.beside[name];
       if (!atMost) continue;
-      // A goal above 1 allows the current build to be slower, so only the other goals can show a
-      // regression.
-      const bound = { atMost, ofRelease: RELEASES.includes(name) && atMost <= 1 };
+      const bound = { atMost, ofRelease: name === 'release' };
       goals.push(judged(`CPU time beside ${name}, ${load.name}`, ratio, bound));
     }
     console.log(`For each event with ${load.name}, at a load of ${short(loadavg()[0])}:`);
@@ -161,7 +158,7 @@ export async function compareEvents(rounds, loads, others) {
 
 /** The server with this name, or none if it is not available here. */
 function waysOf(name) {
-  if (RELEASES.includes(name)) return ofRelease([{ ...TODAY, name }], name);
+  if (name === 'release') return ofRelease([{ ...TODAY, name }]);
   if (name === 'whole views') return [{ ...TODAY, name, changes: false }];
   const packages = new Packages(fileURLToPath(new URL('../../.tmp/web-rivals', import.meta.url)));
   const missing = packages.has(...COLYSEUS) ? null : packages.install(...COLYSEUS);
@@ -183,9 +180,7 @@ async function measure(load, ways, rounds) {
 }
 
 async function start({ name, join, changes, importer, parts }, load) {
-  const { rooms, seats, senders, frames, items, rows, isPersonal, change } = load;
-  // No release up to 1.0.0 has the rule `shared`, so their views return the same fields.
-  const isShared = load.isShared && !RELEASES.includes(name);
+  const { rooms, seats, senders, frames, items, rows, isPersonal, change, isShared } = load;
   const options = { rooms, items, rows, isPersonal, change, isShared, importer, parts };
   const script = fileURLToPath(new URL('game-server.mjs', import.meta.url));
   const server = spawn(process.execPath, [script, JSON.stringify(options)], {

@@ -1,6 +1,6 @@
 // The server of events.mjs: one game, on chartmesh or on Colyseus. Eight players have a position
 // and a secret, and everybody sees the items, which have 100 bytes each. With `rows`, the game is
-// an entity, since 0.6.0 cannot expose rooms, and each move changes every row of a table of scores.
+// an entity, and each move changes every row of a table of scores.
 // With `change`, a move also replaces `all` items, or adds three `points` to a sliding window.
 import { once } from 'node:events';
 import { createServer } from 'node:http';

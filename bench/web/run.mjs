@@ -1,9 +1,9 @@
-// The cost of `chartmesh/web`: of open streams, and of the events of a game beside earlier releases
+// The cost of `chartmesh/web`: of open streams, and of the events of a game beside the last release
 // and Colyseus. `--loads` and `--beside` select a part of the events.
 //   node bench/web/run.mjs [--only streams|events] [--streams 10000] [--rounds 9]
 //     [--loads rooms,large-rooms,viewers,large-viewers,shared-viewers,huge-rooms,shared-rooms,
 //              drawing,churn,personal,shared]
-//     [--beside '0.6.0,0.7.0,1.0.0,Colyseus,whole views']
+//     [--beside 'release,Colyseus,whole views']
 import { readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { compareEvents, LOADS, OTHERS } from './events.mjs';

@@ -4,9 +4,9 @@
 //   waits    waits under `perNode`, beside an ideal shared queue
 //   crowd    the rate of 20 workers, beside the ideal rate
 // With processes and PostgreSQL:
-//   rates    the rate, CPU time and memory of one and three workers, beside 0.6.0
-//   release  the rate of three workers with one kind and with ten, beside 0.7.0
-//   slots    the use of ten slots with a distant database, beside 0.6.0
+//   rates    the rate, CPU time and memory of one and three workers, beside the last release
+//   release  the rate of three workers with one kind and with ten, beside the last release
+//   slots    the use of ten slots with a distant database, beside the last release
 //   ceiling  the rate under limits that write their row for each job
 //   cpu      the CPU time under `perNode`, beside `concurrency`
 //   join     two workers join during a backlog
@@ -71,11 +71,11 @@ async function rates({ jobs = 1_500 }) {
   const small = { ...one, name: 'one, small heap', flags: SMALL_HEAP };
   const compare = await measure([...withRelease(one), ...withRelease(three), small], jobs);
   return [
-    compare('jobsPerS', 'three', 'three of 0.6.0', { atLeast: 1.4, ofRelease: true }),
+    compare('jobsPerS', 'three', 'three of the release', { atLeast: 0.9, ofRelease: true }),
     compare('jobsPerS', 'three', 'one', { atLeast: 1 }),
-    compare('cpuMs', 'three', 'three of 0.6.0', { atMost: 0.7, ofRelease: true }),
-    compare('jobsPerS', 'one', 'one of 0.6.0', { atLeast: 1, ofRelease: true }),
-    compare('peakRssMib', 'one', 'one of 0.6.0', { atMost: 1, ofRelease: true }),
+    compare('cpuMs', 'three', 'three of the release', { atMost: 1.1, ofRelease: true }),
+    compare('jobsPerS', 'one', 'one of the release', { atLeast: 0.9, ofRelease: true }),
+    compare('peakRssMib', 'one', 'one of the release', { atMost: 1.1, ofRelease: true }),
   ].flat();
 }
 
@@ -83,10 +83,10 @@ async function release({ jobs = 3_000 }) {
   const goals = [];
   // Each pair has its own processes and server, so that the other's idle nodes take no CPU time.
   for (const [name, kinds] of Object.entries({ 'one kind': 1, 'ten kinds': 10 })) {
-    const variants = withRelease({ name, workers: 3, kind: TEN, kinds }, '0.7.0');
+    const variants = withRelease({ name, workers: 3, kind: TEN, kinds });
     const compare = comparing(variants, await inFreshProcesses(variants, jobs));
     goals.push(
-      ...compare('jobsPerS', name, `${name} of 0.7.0`, { atLeast: 0.95, ofRelease: true }),
+      ...compare('jobsPerS', name, `${name} of the release`, { atLeast: 0.95, ofRelease: true }),
     );
   }
   return goals;
@@ -95,7 +95,7 @@ async function release({ jobs = 3_000 }) {
 async function slots({ jobs = 600 }) {
   const three = { name: 'three', workers: 3, kind: { ...TEN, jobMs: 20 }, isDistant: true };
   const compare = await measure(withRelease(three), jobs);
-  return compare('busySlots', 'three', 'three of 0.6.0', { atLeast: 1.25, ofRelease: true });
+  return compare('busySlots', 'three', 'three of the release', { atLeast: 0.9, ofRelease: true });
 }
 
 async function ceiling({ jobs = 600 }) {
@@ -125,9 +125,9 @@ async function join({ jobs = 10_000 }) {
   return goals;
 }
 
-function withRelease(variant, version = '0.6.0') {
-  const name = `${variant.name} of ${version}`;
-  return [variant, ...ofRelease([{ ...variant, name }], version)];
+function withRelease(variant) {
+  const name = `${variant.name} of the release`;
+  return [variant, ...ofRelease([{ ...variant, name }])];
 }
 
 function summaryOf(values) {

@@ -1,22 +1,14 @@
-// Single asks and whole workflows of today's build, beside those of a release.
-import { pathToFileURL } from 'node:url';
-import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+// Single asks and whole workflows of today's build, beside those of the last release.
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { measureRates, ratioOf } from '../durable/rates.mjs';
 import { judged } from '../support/goals.mjs';
+import { hasRelease, releaseDist } from '../support/release.mjs';
 import { measureMemory, measureWorkflows, onOwnServers } from './contestants.mjs';
 
-/** The releases that have `defineKind` and `step`. */
-export const COMPARABLE = RELEASES.slice(RELEASES.indexOf('0.1.0-c'));
-
 /** Returns a goal for each load: today's build costs no more than the release. */
-export async function besideRelease(release, { rounds, ms, seconds }) {
-  const problem = releaseProblem(release);
-  if (problem !== null) {
-    console.log(`release: skipped: ${problem}`);
-    return [];
-  }
-  buildRelease(release);
-  const asks = await onOwnServers(buildsOf('../durable/chartmesh.mjs', release), (programs) =>
+export async function besideRelease({ rounds, ms, seconds }) {
+  if (!hasRelease()) return [];
+  const asks = await onOwnServers(buildsOf('../durable/chartmesh.mjs'), (programs) =>
     measureRates({
       server: programs[0].server,
       programs,
@@ -27,7 +19,7 @@ export async function besideRelease(release, { rounds, ms, seconds }) {
     }),
   );
   console.table(asks, ['callers', 'program', 'perSecond', 'p50Ms', 'cpuUs']);
-  const programs = buildsOf('chartmesh.mjs', release);
+  const programs = buildsOf('chartmesh.mjs');
   const workflows = await measureWorkflows(programs, { callers: [1, 100], rounds, ms });
   console.table(workflows, ['callers', 'program', 'perSecond', 'cpuUs', 'serverCpuUs']);
   const heaps = [];
@@ -43,34 +35,33 @@ export async function besideRelease(release, { rounds, ms, seconds }) {
   }
   console.table(heaps, ['program', 'count', 'liveBytes']);
   return [
-    compared('time of an ask', asks, 'p50Ms', 1, release),
-    compared('CPU time of a workflow', workflows, 'totalCpuUs', 1, release),
-    compared('CPU time of a workflow', workflows, 'totalCpuUs', 100, release),
-    compared('live heap', heaps, 'liveBytes', 100, release),
+    compared('time of an ask', asks, 'p50Ms', 1),
+    compared('CPU time of a workflow', workflows, 'totalCpuUs', 1),
+    compared('CPU time of a workflow', workflows, 'totalCpuUs', 100),
+    compared('live heap', heaps, 'liveBytes', 100),
   ];
 }
 
 /** Today's build runs twice, to show how much two equal processes differ. */
-function buildsOf(path, release) {
+function buildsOf(path) {
   const file = new URL(path, import.meta.url);
-  const dist = pathToFileURL(`${releaseFolder(release)}/dist/`);
   return [
     { name: 'today', file },
-    { name: release, file, before: ['env', `BENCH_DIST=${dist}`] },
+    { name: LAST_RELEASE, file, before: ['env', `BENCH_DIST=${releaseDist()}`] },
     { name: 'today again', file },
   ];
 }
 
-function compared(what, rows, figure, callers, release) {
+function compared(what, rows, figure, callers) {
   const [one, other] = ['today', 'today again'].map((name) =>
-    ratioOf(rows, figure, callers, name, release),
+    ratioOf(rows, figure, callers, name, LAST_RELEASE),
   );
   const [mean, noise] = [
     (one.measured + other.measured) / 2,
     Math.abs(one.measured - other.measured),
   ];
   const isEqual = Math.abs(mean - 1) <= noise;
-  const says = `${what}, ${callers} callers / ${release} (${isEqual ? 'within the ' : ''}noise of ${noise.toFixed(2)})`;
+  const says = `${what}, ${callers} callers / ${LAST_RELEASE} (${isEqual ? 'within the ' : ''}noise of ${noise.toFixed(2)})`;
   const range = { from: Math.min(one.from, other.from), to: Math.max(one.to, other.to) };
   return judged(says, { measured: isEqual ? 1 : mean, ...range }, { atMost: 1, ofRelease: true });
 }

@@ -32,9 +32,7 @@ export const orderKind = defineKind({
   index: { customer: ({ context }) => context.customer },
 });
 
-/**
- * The same order as a sequence. It is a function, because releases up to 0.4.0 have no `sequence`.
- */
+/** The same order as a sequence. */
 export function sequenceKind() {
   const parts = STEPS.reduce(
     (all, name, at) => all.step(name, ({ input }) => work(input[STEPS[at - 1]] ?? 0)),

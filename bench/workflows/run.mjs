@@ -1,7 +1,7 @@
 // Measures whole workflows beside Restate, DBOS and Graphile Worker. An order is created, runs
 // three steps, and its caller awaits the result. The CPU time and memory of servers need Linux.
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
-//     [--beside Restate,DBOS] [--partitions 1] [--release 0.2.0]
+//     [--beside Restate,DBOS] [--partitions 1]
 
 import { readOptions, text, whole } from '../../harness/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
@@ -10,7 +10,7 @@ import { onServer } from '../durable/server.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
-import { besideRelease, COMPARABLE } from './beside-release.mjs';
+import { besideRelease } from './beside-release.mjs';
 import { contestants, measureMemory, measureWorkflows } from './contestants.mjs';
 import { measureJobs } from './jobs.mjs';
 import { RIVALS } from './rivals.mjs';
@@ -46,8 +46,6 @@ const { rounds, ms, seconds, only, ...values } = readOptions({
   ),
   /** The partitions of Restate. Its own default is 24. */
   partitions: whole(1, { max: 128 }),
-  /** The release that `--only release` compares with. */
-  release: text(COMPARABLE.at(-1), COMPARABLE.join(', '), (name) => COMPARABLE.includes(name)),
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
 });
 
@@ -122,5 +120,5 @@ async function feedCost(what, feeds, atMost) {
 }
 
 function release() {
-  return besideRelease(values.release, { rounds, ms, seconds });
+  return besideRelease({ rounds, ms, seconds });
 }

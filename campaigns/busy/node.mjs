@@ -1,5 +1,4 @@
 // One node of the campaign of busy nodes. Its argument is the folder of the build that it runs.
-// Release 1.0.0 has neither services nor topics, so such a node uses only actors.
 import { join } from 'node:path';
 import { setImmediate, setTimeout as wait } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -39,7 +38,6 @@ let workMs = 0;
 let workedUntil = 0;
 /** The actors of the worker, and the input of a failing call. */
 let worker;
-let importer;
 let rows = [];
 let isLoading = false;
 
@@ -104,9 +102,7 @@ function ask() {
 }
 
 async function fail() {
-  const call = actors.service
-    ? actors.service('users').ask('insert', rows, PATIENT)
-    : importer.ask(rows, PATIENT);
+  const call = actors.service('users').ask('insert', rows, PATIENT);
   await check('a failing call', call, (error) =>
     /Failed query/.test(`${error} ${error?.cause?.message}`),
   );
@@ -126,7 +122,7 @@ const LOADS = {
       while (isLoading && busyNodes.size > 0) await wait(10);
     }
   },
-  /** Waits for each burst. Earlier releases would cut a slow peer to which they send more. */
+  /** Waits for each burst. */
   async call() {
     while (isLoading && tally.wrongCalls.length === 0) {
       for (let count = 0; count < BURST; count += 1) worker.send(next('sends'));
@@ -140,12 +136,11 @@ const commands = {
     name = config.nodeName;
     const store = postgres && (await load('durable/index.js')).postgresStore(new pg.Pool(postgres));
     await cluster.start({ ...config, ...(store && { store }) });
-    if (name !== 'flooder') cluster.topic?.('rows').messages$.subscribe(receive);
-    return { id: cluster.getLocalNodeId(), hasTopics: cluster.topic !== undefined };
+    if (name !== 'flooder') cluster.topic('rows').messages$.subscribe(receive);
+    return { id: cluster.getLocalNodeId() };
   },
   async serve() {
     actors.behaviors.register('worker', receive);
-    actors.behaviors.register('importer', insert);
     await actors.serve('users', { insert });
   },
   peers: () => cluster.getConnectedNodeCount(),
@@ -154,7 +149,6 @@ const commands = {
   },
   async prepare(on, length) {
     worker = await actors.spawn('worker', { on, ...PATIENT });
-    importer = await actors.spawn('importer', { on, ...PATIENT });
     rows = Array.from({ length }, (_, n) => ({ name: `User ${n}`, email: `user${n}@example.com` }));
   },
   begin(kind) {

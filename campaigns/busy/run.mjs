@@ -1,13 +1,12 @@
 // Keeps a node busy on each kind of link, while its links are renewed and its secret changes:
 //   node campaigns/busy/run.mjs [--links plain,encrypted,tls,store] [--seconds 40] [--rows 2500]
-//     [--release 1.1.0] [--beside 1.1.0,1.0.0] [--record]
+//     [--mixed] [--record]
 //
 // Each kind of link gets a cluster of its own. Its worker blocks for 5 ms on each message. Its
 // flooder sends and publishes as fast as `busy$` allows, and its callers send in bursts. All senders
 // also make asks, and calls that fail with an error that quotes their rows.
 //
-// `--release` runs an earlier release in place of this build. `--beside` adds a caller of each
-// release that it names.
+// `--mixed` adds a caller of the last release.
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { fork } from '../../harness/child-process.mjs';
@@ -15,7 +14,7 @@ import { freePort } from '../../harness/free-port.mjs';
 import { atLeast, exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
-import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
+import { buildRelease, LAST_RELEASE, releaseFolder } from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -35,7 +34,6 @@ const HEARTBEAT_MS = 2_000;
 const PATIENCE_MS = 60_000;
 const POLL_MS = 250;
 
-const since = (release) => RELEASES.slice(RELEASES.indexOf(release));
 const listOf = (fallback, names) =>
   text(fallback, `a list with commas, of ${names.join(', ')}`, (given) =>
     given.split(',').every((name) => names.includes(name)),
@@ -44,16 +42,13 @@ const values = readOptions({
   links: listOf(Object.keys(LINKS).join(), Object.keys(LINKS)),
   seconds: whole(40, { min: 30, max: 300 }),
   rows: whole(2_500, { min: 1, max: 5_000 }),
-  release: text(undefined, `one of ${since('1.1.0').join(', ')}`, (given) =>
-    since('1.1.0').includes(given),
-  ),
-  beside: listOf(undefined, since('1.0.0')),
+  mixed: flag,
   record: flag,
 });
 const loadMs = values.seconds * 1_000;
 const kinds = [...new Set(values.links.split(','))];
-const build = values.release ? built(values.release) : ROOT;
-const callerBuilds = [build, ...(values.beside?.split(',') ?? []).map(built)];
+if (values.mixed) buildRelease(LAST_RELEASE);
+const callerBuilds = values.mixed ? [ROOT, releaseFolder(LAST_RELEASE)] : [ROOT];
 
 const children = [];
 const postgres = kinds.includes('store') ? await PostgresServer.start() : null;
@@ -71,17 +66,12 @@ try {
   await postgres?.stop();
 }
 
-function built(release) {
-  buildRelease(release);
-  return releaseFolder(release);
-}
-
 async function play(kind) {
   const hasSecret = kind !== 'plain';
   // The flooder's id is smaller than the worker's, and the callers' ids are larger. So the worker
   // accepts one renewal, and dials the others.
-  const worker = await start(kind, 'slow', build, []);
-  const flooder = await start(kind, 'flooder', build, [worker.id]);
+  const worker = await start(kind, 'slow', ROOT, []);
+  const flooder = await start(kind, 'flooder', ROOT, [worker.id]);
   const callers = [];
   for (const [index, folder] of callerBuilds.entries()) {
     callers.push(await start(kind, `visitor${index}`, folder, [worker.id]));
@@ -144,9 +134,9 @@ async function play(kind) {
 /** The worker must get every message, and each caller that has topics those of the topic. */
 function lostMessages(nodes, tallies) {
   const sent = tallies.flatMap((tally) => Object.entries(tally.sent));
-  const missing = nodes.flatMap(({ name, hasTopics }, index) => {
+  const missing = nodes.flatMap(({ name }, index) => {
     const isFor = ([stream]) =>
-      name === 'slow' || (name !== 'flooder' && hasTopics && stream.startsWith('topic'));
+      name === 'slow' || (name !== 'flooder' && stream.startsWith('topic'));
     const { received } = tallies[index];
     return sent.filter(isFor).map(([stream, count]) => Math.abs(count - (received[stream] ?? 0)));
   });

@@ -1,23 +1,22 @@
 // Runs overlapping jobs on PostgreSQL, of which some fail, time out, halt or are cancelled. The live
 // heap of the node must stay flat:
-//   npm run campaign -- endurance-jobs [--count 50000] [--release 0.5.0] [--record]
+//   npm run campaign -- endurance-jobs [--count 50000] [--release] [--record]
+// `--release` runs the last release in place of this build.
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import pg from 'pg';
 import { freePort } from '../../harness/free-port.mjs';
 import { atMost, exactly, unjudged } from '../../harness/goals.mjs';
-import { flag, readOptions, text, whole } from '../../harness/options.mjs';
+import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
-import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
+import { buildRelease, LAST_RELEASE, releaseFolder } from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 import { lastShare, slope } from '../../harness/slope.mjs';
 
 const { count, release } = readOptions({
   count: whole(50_000, { min: 1_000 }),
-  release: text('none', 'a release since 0.5.0, or none', (given) =>
-    ['none', ...RELEASES].includes(given),
-  ),
+  release: flag,
   record: flag,
 });
 const CALLERS = 200;
@@ -33,9 +32,10 @@ const PATIENT = { timeoutMs: 120_000 };
 /** One job in a hundred has each of these faults, and must end as given. */
 const ENDS = { retry: 'done', timeout: 'done', halt: 'halted', cancel: 'cancelled' };
 
-if (release !== 'none') buildRelease(release);
-const root =
-  release === 'none' ? fileURLToPath(new URL('../..', import.meta.url)) : releaseFolder(release);
+if (release) buildRelease(LAST_RELEASE);
+const root = release
+  ? releaseFolder(LAST_RELEASE)
+  : fileURLToPath(new URL('../..', import.meta.url));
 const load = (file) => import(pathToFileURL(join(root, 'dist', file)).href);
 const { Cluster } = await load('index.js');
 const { defineKind, entities, postgresStore } = await load('durable/index.js');

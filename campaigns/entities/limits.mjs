@@ -14,14 +14,18 @@ import { freePort } from '../../harness/free-port.mjs';
 import { atLeast, atMost, exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, readOptions, whole } from '../../harness/options.mjs';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
-import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+import {
+  buildRelease,
+  LAST_RELEASE,
+  releaseFolder,
+  releaseProblem,
+} from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 import { pause } from './service.mjs';
 
 const NODE = new URL('limits-node.mjs', import.meta.url);
 const PROVIDER = new URL('limits-provider.mjs', import.meta.url);
 const TODAY = fileURLToPath(new URL('../..', import.meta.url));
-const RELEASE = RELEASES.at(-1);
 const CONCURRENCY = 10;
 const RATE = 50;
 const GRACE_MS = 6_000;
@@ -47,9 +51,9 @@ const options = readOptions({
 });
 
 if (options.mixed) {
-  const problem = releaseProblem(RELEASE);
+  const problem = releaseProblem(LAST_RELEASE);
   if (problem !== null) throw new Error(problem);
-  buildRelease(RELEASE);
+  buildRelease(LAST_RELEASE);
 }
 
 const server = await PostgresServer.start();
@@ -70,7 +74,7 @@ async function run(boot) {
   const start = async (index) => {
     booted += 1;
     const node = boot(`n${booted}`, NODE);
-    const folder = options.mixed && index === 0 ? releaseFolder(RELEASE) : TODAY;
+    const folder = options.mixed && index === 0 ? releaseFolder(LAST_RELEASE) : TODAY;
     await node.ask('load', url, folder, options.short);
     await node.start({ port: await freePort() }, server.options);
     return node;

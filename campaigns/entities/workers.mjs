@@ -15,13 +15,17 @@ import { freePort } from '../../harness/free-port.mjs';
 import { atLeast, atMost, exactly, unjudged } from '../../harness/goals.mjs';
 import { flag, readOptions } from '../../harness/options.mjs';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
-import { buildRelease, RELEASES, releaseFolder, releaseProblem } from '../../harness/release.mjs';
+import {
+  buildRelease,
+  LAST_RELEASE,
+  releaseFolder,
+  releaseProblem,
+} from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 import { pause } from './service.mjs';
 
 const NODE = new URL('workers-node.mjs', import.meta.url);
 const TODAY = fileURLToPath(new URL('../..', import.meta.url));
-const RELEASE = RELEASES.at(-1);
 const KINDS = ['pages', 'sheets', 'payouts'];
 /**
  * How long a step blocks the event loop, which is longer than the default lease. The block also
@@ -38,9 +42,9 @@ const PATIENCE = { timeoutMs: 60_000 };
 
 const { mixed } = readOptions({ mixed: flag, record: flag });
 if (mixed) {
-  const problem = releaseProblem(RELEASE);
+  const problem = releaseProblem(LAST_RELEASE);
   if (problem !== null) throw new Error(problem);
-  buildRelease(RELEASE);
+  buildRelease(LAST_RELEASE);
 }
 
 const server = await PostgresServer.start();
@@ -67,7 +71,7 @@ async function run(boot) {
   const start = async () => {
     booted += 1;
     const node = boot(`n${booted}`, NODE);
-    const build = mixed && booted % 2 === 0 ? releaseFolder(RELEASE) : TODAY;
+    const build = mixed && booted % 2 === 0 ? releaseFolder(LAST_RELEASE) : TODAY;
     await node.start(
       { port: await freePort() },
       { postgres: server.options, file, limits: LIMITS, build },

@@ -49,15 +49,6 @@ export function drawPlan(seed) {
   };
 }
 
-/** The plan without what one of the releases lacks: services of 1.1.0 have no streams or limits. */
-export function planFor(plan, releases) {
-  if (!releases.includes('1.1.0')) return plan;
-  const callers = plan.callers.map((caller) =>
-    caller.target === 'service' ? { ...caller, streams: false, concurrency: 0 } : caller,
-  );
-  return { ...plan, callers };
-}
-
 /** Whether a caller's calls only store their work, which runs later. */
 export const isQueued = ({ target }) => target === 'inbox' || target === 'job';
 

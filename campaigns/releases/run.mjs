@@ -1,4 +1,4 @@
-// Runs random busy applications on this build and on earlier releases side by side, and fails if
+// Runs random busy applications on this build and on the last release side by side, and fails if
 // one of them gets worse. README.md explains the options and the rules.
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { npmCommand } from '../../harness/npm-command.mjs';
 import { flag, range, readOptions, refuse, text, whole } from '../../harness/options.mjs';
-import { buildRelease, RELEASES, releaseFolder } from '../../harness/release.mjs';
+import { buildRelease, LAST_RELEASE, releaseFolder } from '../../harness/release.mjs';
 import { report } from '../../harness/report.mjs';
 import { versionSeeds } from '../../harness/version-seeds.mjs';
 import { casesOf, keep, keptCases } from './cases.mjs';
@@ -21,22 +21,20 @@ const DEFAULT_COUNT = 200;
 const CASES_PER_CORE = 2.5;
 /** Cases that begin together would all load their builds, and send their bursts, at one moment. */
 const STAGGER_MS = 2_500;
-/** The applications use an API that earlier releases lack. */
-const COMPARABLE = RELEASES.slice(RELEASES.indexOf('1.1.0'));
 
 const kept = keptCases();
 const isBuild = (name) =>
-  COMPARABLE.includes(name) || (name !== '' && existsSync(join(name, 'dist/index.js')));
+  name === LAST_RELEASE || (name !== '' && existsSync(join(name, 'dist/index.js')));
 const isKept = (name) => kept.some((each) => each.name === name);
 const listOf = (fallback, says, isGood) =>
   text(fallback, `a list with commas, of ${says}`, (given) => given.split(',').every(isGood));
-const BUILD = `${COMPARABLE.join(', ')} or the folder of a built checkout`;
+const BUILD = `${LAST_RELEASE} or the folder of a built checkout`;
 const values = readOptions({
   seeds: range(undefined),
   count: whole(undefined, { max: 10_000 }),
   kept: listOf(undefined, 'names in kept/, or all', (name) => name === 'all' || isKept(name)),
   subject: text(undefined, BUILD, isBuild),
-  beside: listOf(COMPARABLE.slice(-2).join(), BUILD, isBuild),
+  beside: listOf(LAST_RELEASE, BUILD, isBuild),
   parallel: whole(Math.min(16, Math.floor(CASES_PER_CORE * availableParallelism())), { max: 64 }),
   keep: text(
     undefined,
@@ -99,9 +97,9 @@ function numbersIn([first, last]) {
 }
 
 function built(name) {
-  if (!COMPARABLE.includes(name)) return { name, folder: resolve(name) };
+  if (name !== LAST_RELEASE) return { name, folder: resolve(name) };
   buildRelease(name);
-  return { name, release: name, folder: releaseFolder(name) };
+  return { name, folder: releaseFolder(name) };
 }
 
 async function playAll(some, parallel) {

@@ -1,14 +1,12 @@
 // Runs a plan on several builds at the same moment, so that they share the noise of the host.
 import { setTimeout as wait } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { Deployment } from './deployment.mjs';
 import { CONFIRMING_RUNS, findingsOf, judge, withException } from './findings.mjs';
-import { planFor } from './plan.mjs';
 
 const RUN_LIMIT_MS = 120_000;
 
 /**
- * Compares `subject` with each of `olds`. A build has a `name`, a `folder` and perhaps a `release`.
+ * Compares `subject` with each of `olds`. A build has a `name` and a `folder`.
  * Resolves to the findings, the sides with their measures, and the longest wait for the CPU.
  */
 export async function tryPlan({ plan, exceptions }, { subject, olds, pool, scratch }) {
@@ -43,14 +41,12 @@ export async function tryPlan({ plan, exceptions }, { subject, olds, pool, scrat
  * Each old release is compared with the same cluster after an upgrade, or in the middle of one.
  * Comparisons share the upgraded side where it is the same.
  */
-export function comparisonsOf(whole, subject, olds) {
-  const upgraded = { name: subject.name, plan: whole, buildOf: () => subject.folder, runs: [] };
+export function comparisonsOf(plan, subject, olds) {
+  const upgraded = { name: subject.name, plan, buildOf: () => subject.folder, runs: [] };
   return olds.map((old) => {
-    const plan = planFor(whole, [old.release, subject.release]);
     const before = { name: old.name, plan, buildOf: () => old.folder, runs: [] };
-    const isMixed = plan.notUpgraded.length > 0;
-    if (!isMixed && isDeepStrictEqual(plan, whole)) return { before, after: upgraded };
-    const name = `${subject.name} ${isMixed ? 'mixed with' : 'in the plan for'} ${old.name}`;
+    if (plan.notUpgraded.length === 0) return { before, after: upgraded };
+    const name = `${subject.name} mixed with ${old.name}`;
     const buildOf = (member) => (plan.notUpgraded.includes(member) ? old : subject).folder;
     return { before, after: { name, plan, buildOf, runs: [] } };
   });

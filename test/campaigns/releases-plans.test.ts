@@ -1,7 +1,7 @@
 /** The applications that the campaign `releases` draws and keeps, and the builds that run them. */
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { RELEASES } from '../../harness/release.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 
 const load = (name: string) =>
   import(new URL(`../../campaigns/releases/${name}.mjs`, import.meta.url).href);
@@ -11,8 +11,8 @@ const { comparisonsOf } = await load('trial');
 const { describePlan } = await load('words');
 
 const SUBJECT = { name: 'new', folder: '/new' };
-const OLDS = ['1.1.0', '1.2.0'].map((name) => ({ name, release: name, folder: `/${name}` }));
-const CALLER = { target: 'service', streams: false, concurrency: 0 };
+const OLDS = ['old', 'other'].map((name) => ({ name, folder: `/${name}` }));
+const CALLER = { target: 'service' };
 
 test('a seed gives the same application each time', () => {
   expect(describePlan(drawPlan(7))).toEqual([
@@ -47,13 +47,13 @@ test('a seed runs as the kept case with the same plan, but not as one that an ea
   expect(names).toEqual(['same', 'earlier', 'seed 2']);
 });
 
-test('each kept case has a plan, and each of its exceptions has a release, a reason and an existing page', () => {
+test('each kept case has a plan, and each of its exceptions names the last release, a reason and an existing page', () => {
   const kept = keptCases();
   expect(kept.length).toBeGreaterThan(0);
   for (const { name, plan, exceptions } of kept) {
     expect(describePlan(plan).join(), name).not.toContain('undefined');
     for (const { beside, measure, reason, remedy } of exceptions) {
-      expect(RELEASES, name).toContain(beside);
+      expect(beside, name).toBe(LAST_RELEASE);
       expect([measure, reason, remedy], name).toEqual([
         expect.stringContaining(': '),
         expect.stringMatching(/\w.*\.$/),
@@ -64,24 +64,17 @@ test('each kept case has a plan, and each of its exceptions has a release, a rea
   }
 });
 
-test('two old releases are compared with a single cluster of the new build', () => {
+test('two old builds are compared with a single cluster of the new build', () => {
   const [first, second] = comparisonsOf({ notUpgraded: [], callers: [CALLER] }, SUBJECT, OLDS);
   expect(first.after).toBe(second.after);
   const sides = [first.before, second.before, first.after];
-  expect(sides.map((side) => side.buildOf('callers'))).toEqual(['/1.1.0', '/1.2.0', '/new']);
+  expect(sides.map((side) => side.buildOf('callers'))).toEqual(['/old', '/other', '/new']);
 });
 
 test('in a mixed cluster, the processes that are not upgraded run the release of their comparison', () => {
   const plan = { notUpgraded: ['replica-1'], callers: [CALLER] };
   const [first, second] = comparisonsOf(plan, SUBJECT, OLDS);
   const members = ['callers', 'replica-0', 'replica-1'];
-  expect(members.map(first.after.buildOf)).toEqual(['/new', '/new', '/1.1.0']);
-  expect(members.map(second.after.buildOf)).toEqual(['/new', '/new', '/1.2.0']);
-});
-
-test('streams and limits of services are left out on both sides of the comparison with 1.1.0 only', () => {
-  const modern = { ...CALLER, streams: true, concurrency: 2 };
-  const [first, second] = comparisonsOf({ notUpgraded: [], callers: [modern] }, SUBJECT, OLDS);
-  const sides = [first.before, first.after, second.before, second.after];
-  expect(sides.map(({ plan }) => plan.callers[0])).toEqual([CALLER, CALLER, modern, modern]);
+  expect(members.map(first.after.buildOf)).toEqual(['/new', '/new', '/old']);
+  expect(members.map(second.after.buildOf)).toEqual(['/new', '/new', '/other']);
 });

@@ -118,7 +118,8 @@ describeLastRelease('clusters with nodes of release', () => {
       });
 
       test('an actor on the other build reaches an entity through a reference in a message', async () => {
-        await a.run(({ actors }) => {
+        await a.run(({ cluster, actors, durable }) => {
+          durable.entities(cluster, { name: 'counters' });
           actors.behaviors.register('courier', ({ to }: { to: Ref }) => {
             to.send({ type: 'add', by: 1 });
             return to.ask({ type: 'add', by: 2 });

@@ -140,8 +140,9 @@ describeUpgrades('entities that their first event has created', '0.1.0-b', (rele
         const event = { type, n: 1, to: 'l', crash: true };
         askInVain(old, 'tellers', 't', event, 'e');
         await old.ended();
-        // The sender is still due, because it has a message to deliver.
-        expect(await site.list('tellers')).toMatchObject([{ due: expect.anything() }]);
+        // In format 1, the sender is still due, because it has a message to deliver.
+        if (release === '0.1.0-b')
+          expect(await site.list('tellers')).toMatchObject([{ due: expect.anything() }]);
         expect(await site.list('ledgers')).toMatchObject([{ key: 'l' }]);
 
         const today = await site.upgrade(old);

@@ -86,7 +86,7 @@ export async function trafficProgram(scene: AppScene) {
     room: ({ lane, n }) => rooms?.get(lane).ask({ type: 'add', n }, patient),
     job: (item) => jobs.create(`${item.lane} ${item.n}`, item, patient),
     entity: ({ lane, n }) => lists.get(lane).ask({ type: 'add', n }, patient),
-    page: ({ lane, n }) => page(lane).ask({ type: 'add', n }, patient),
+    page: ({ lane, n }) => page(lane).ask({ type: 'add', ...{ n } }, patient),
   };
   const counts: Record<string, number> = {};
   const failures: string[] = [];

@@ -216,8 +216,7 @@ export interface Probe {
   /**
    * Measures an ask. For an entity, `name` is its kind, and `event` is the type of the message. For
    * other receivers, `name` is the type of the message. `send` gets the trace context for the
-   * receiver, if any: a W3C `traceparent`, and after a space its `tracestate`, which nodes of
-   * earlier releases skip.
+   * receiver, if any: a W3C `traceparent`, and after a space its `tracestate`.
    */
   ask<T>(
     to: AskTarget,

@@ -359,7 +359,7 @@ class Stage {
       nodes: nodes.map((name) => ({ name, seeds: nodes.filter((other) => other !== name) })),
       // The default suits a few calls at a time, and a burst has more events in one moment.
       maxEventsPerMoment: 1_000_000,
-      onLife: (node) => {
+      onStart: (node) => {
         const process = new Process(chartmesh, node, {
           designs,
           composition,

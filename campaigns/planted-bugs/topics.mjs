@@ -64,7 +64,7 @@ export const TOPIC_MUTANTS = [
   bug(
     'a small message overtakes a large one',
     'src/actors/association/association.ts',
-    'outbox.close(SERVICE);',
+    'outbox.close(SYSTEM_ACTOR);',
     'outbox.close();',
   ),
   bug(

@@ -33,7 +33,7 @@ function minute(seed: number, rule: Rule) {
   const sim = createSimulation({
     seed,
     config: { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 3 },
-    onLife: (node) => {
+    onStart: (node) => {
       const leads = rule(node);
       const tick = () => {
         const job = Math.round(node.clock.now() / 1_000);

@@ -40,7 +40,7 @@ const subscriptionKind = defineKind({
 
 const sim = createSimulation({
   seed: Number(process.env.SEED ?? 1),
-  onLife: (node) => {
+  onStart: (node) => {
     entities(node.cluster, subscriptionKind.provide({ actors: { pay: bankOf(node) } }));
   },
 });

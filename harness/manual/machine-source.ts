@@ -8,7 +8,7 @@ const ENTRIES: Record<string, string> = {
   '/machine': 'machine',
   '/durable': 'durable/index',
   '/rooms': 'rooms/index',
-  '/sharding': 'entries/sharding',
+  '/sharding': 'sharding/index',
   '/testing': 'testing/index',
   '/web': 'web/index',
 };

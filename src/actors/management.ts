@@ -3,7 +3,7 @@ import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { ReplicaReport } from '../inspect/service-reports.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { ReplyTo } from './association/reply-to.ts';
-import type { ServicePart } from './association/system.ts';
+import type { SystemPart } from './association/system.ts';
 import type { Directory } from './names/directory.ts';
 import type { EmptyAsks } from './names/empty-asks.ts';
 
@@ -48,7 +48,7 @@ function diagnoseServices(node: ManagedNode): Pick<Diagnosis, 'replicas' | 'empt
 }
 
 /** `manager` is null for actors without a cluster object, as in some tests. */
-export function createManagement(manager: NodeManager | null, node: ManagedNode): ServicePart {
+export function createManagement(manager: NodeManager | null, node: ManagedNode): SystemPart {
   const drain = async (replyTo: ReplyTo<true>) => {
     replyTo.hold(null);
     try {

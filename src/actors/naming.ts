@@ -4,7 +4,7 @@ import { AskError, NameError, NameTakenError } from '../errors/actors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Actors, NodeRun } from './actors.ts';
 import type { AskOptions, Association } from './association/association.ts';
-import type { ServiceAsk } from './association/system-messages.ts';
+import type { SystemAsk } from './association/system-messages.ts';
 import type { Directory } from './names/directory.ts';
 import { isActorName } from './names/entry.ts';
 import { Ref } from './refs/ref.ts';
@@ -78,7 +78,7 @@ export class Naming {
     return new Map(locals.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  #askOn(on: NodeId | undefined, name: string, request: ServiceAsk, options?: AskOptions) {
+  #askOn(on: NodeId | undefined, name: string, request: SystemAsk, options?: AskOptions) {
     const node = this.#actors.running();
     const association = on === undefined ? node.loopback : node.association(on);
     if (!association) throw new NameError(name, 'node_down');
@@ -86,7 +86,7 @@ export class Naming {
   }
 
   /** Asks the node of the actor, which notifies all peers before its answer. */
-  async #change(name: string, ref: Ref, request: ServiceAsk, options?: AskOptions) {
+  async #change(name: string, ref: Ref, request: SystemAsk, options?: AskOptions) {
     this.#actors.running();
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);
     const answer = await ask(name, association, request, options);
@@ -98,10 +98,10 @@ export class Naming {
   }
 }
 
-async function ask(name: string, node: Association, request: ServiceAsk, options?: AskOptions) {
+async function ask(name: string, node: Association, request: SystemAsk, options?: AskOptions) {
   checkName(name);
   try {
-    return await node.askService(request, options);
+    return await node.askSystem(request, options);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     const { reason } = error;

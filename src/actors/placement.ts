@@ -2,7 +2,7 @@
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeInfo } from '../membership/node-info.ts';
 import type { Association } from './association/association.ts';
-import type { ServicePart } from './association/system.ts';
+import type { SystemPart } from './association/system.ts';
 
 /**
  * Where to spawn an actor: a node id; 'local' for this node; 'any' for a random node; 'least' for
@@ -12,7 +12,7 @@ import type { ServicePart } from './association/system.ts';
 export type Placement =
   NodeId | 'local' | 'any' | 'least' | ((nodes: readonly NodeInfo[]) => NodeId);
 
-export class Placements implements ServicePart {
+export class Placements implements SystemPart {
   readonly #random: () => number;
   /** The actors spawned on each node since it last reported its count of actors. */
   readonly #added = new Map<NodeId, { readonly reported: number; readonly added: number }>();

@@ -17,7 +17,7 @@ export interface Topic<T = unknown> {
   /**
    * Sends a copy of the message to every connected node, whether or not it has a subscriber. Local
    * subscribers get their copy asynchronously. A message has the same limits on its values and size
-   * as a message to an actor. Nodes of release 0.6.0 and earlier ignore the message.
+   * as a message to an actor.
    *
    * The call returns immediately, without waiting for delivery. If `limits.maxDataQueueBytes` are
    * queued for a node, the message is dropped for that node, its `gaps$` reports the loss, and this

@@ -1,7 +1,7 @@
 import type { Readable } from './cell.ts';
 import { type ConnectionState, connectionTo } from './connection.ts';
 import { type Entity, type EntityActor, entityOf, LOADING } from './entity.ts';
-import { CONNECT_OPTIONS, warnOfOptions } from './option-warnings.ts';
+import { CONNECT_OPTIONS, wrongOption } from './options.ts';
 import type { FirstState, State } from './protocol.ts';
 import { type ConnectOptions, serverAt } from './server.ts';
 import type { Exposed } from './shape.ts';
@@ -42,8 +42,8 @@ export interface Client<TKinds> {
  * `create` without opening one. A client caches the states that come with the responses, so create
  * one for each user, or one user could see another's view.
  *
- * The client prints a warning to the console if `connect`, `ask`, `send` or `create` gets an option
- * that it does not know, or that has the wrong type.
+ * `connect` throws a `TypeError` for an option that it does not know, or that has the wrong type.
+ * With such an option, `ask`, `send` and `create` fail with `bad_request`, whose `cause` names it.
  *
  * @example
  * ```ts
@@ -63,12 +63,12 @@ export function connect<TApi extends { readonly '~kinds'?: unknown }>(
 ): Client<NonNullable<TApi['~kinds']>>;
 export function connect(url: string, options: ConnectOptions = {}): object {
   const { whenHidden = 'poll' } = options;
-  warnOfOptions(options, CONNECT_OPTIONS);
-  if (whenHidden !== 'poll' && whenHidden !== 'stream') {
-    // The server's error classes are too large for a page, so only their code is shared.
-    const error = new TypeError("`whenHidden` must be 'poll' or 'stream'");
-    throw Object.assign(error, { code: 'INVALID_WEB_OPTION' });
-  }
+  const error =
+    whenHidden === 'poll' || whenHidden === 'stream'
+      ? wrongOption(options, CONNECT_OPTIONS)
+      : new TypeError("`whenHidden` must be 'poll' or 'stream'");
+  // The server's error classes are too large for a page, so only their code is shared.
+  if (error) throw Object.assign(error, { code: 'INVALID_WEB_OPTION' });
   /** `entity` returns the same actor for as long as anything references it. */
   const known = new Map<string, WeakRef<Entity>>();
   /** An initial state keeps its actor alive, since a new actor would revert to that state. */

@@ -8,8 +8,8 @@ import type { Connection, Watcher } from './connection.ts';
 import { deadline } from './deadline.ts';
 import { deliver } from './delivery.ts';
 import { CLIENT } from './limits.ts';
-import { ASK_OPTIONS, SEND_OPTIONS, warnOfOptions } from './option-warnings.ts';
-import { checkMerge, copyOf, type Merge, merged } from './outgoing.ts';
+import { ASK_OPTIONS, SEND_OPTIONS, wrongOption } from './options.ts';
+import { badRequest, copyOf, type Merge, merged } from './outgoing.ts';
 import { aborted } from './platform.ts';
 import type { State } from './protocol.ts';
 import type { Server } from './server.ts';
@@ -53,23 +53,6 @@ export interface SendOptions<TEvent> extends AskOptions {
 }
 
 /**
- * Always `never`, but TypeScript still infers `TEvent` from it. The parameter of `send` thus stays
- * the plain union of events, which a mock can narrow, and which admits no unknown fields.
- */
-type Inferred<TEvent> = TEvent extends never ? TEvent : never;
-
-/**
- * Lets a call of `send` take options whose type was declared for other events, as with
- * `Parameters<typeof order.send>[1]`. While the event is unknown, as in that type or in a mock, the
- * options keep their field `merge`.
- */
-type Forwarded<TEvent> = TEvent extends Shape['event']
-  ? PropertyKey extends TEvent['type']
-    ? AskOptions & { readonly merge?: undefined }
-    : AskOptions
-  : never;
-
-/**
  * An actor in the browser that represents an entity on the server. The server deduplicates the
  * retries of an event, and `ask` rejects if the event fails. The client sends the events of an
  * entity one at a time, and retries each under one idempotency key until `timeoutMs` is over, also
@@ -97,9 +80,9 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
   readonly key: string;
   // The constraint must be the same for all kinds, or a union of two entities cannot be called.
   /** Sends an event. Never throws: an error appears as `failure` in the snapshot. */
-  send<TEvent extends Shape['event']>(
-    event: TShape['event'] | Inferred<TEvent>,
-    options?: SendOptions<{ type: NoInfer<TEvent>['type'] } & TShape['event']> | Forwarded<TEvent>,
+  send<TType extends Shape['event']['type']>(
+    event: { type: TType } & TShape['event'],
+    options?: SendOptions<{ type: NoInfer<TType> } & TShape['event']>,
   ): void;
   /**
    * Resolves when the event is stored and the snapshot shows it. If the client watches more
@@ -227,12 +210,12 @@ export function entityOf(
   async function request(
     action: 'ask' | 'create',
     given: object,
-    options?: AskOptions,
-    merge?: Merge,
+    options?: SendOptions<object>,
+    known = ASK_OPTIONS,
   ): Promise<unknown> {
     // Accept `null` as options too. Destructuring it would throw outside the `try` block that
     // reports failures, and `send` would swallow that error.
-    const { once, timeoutMs = server.timeoutMs } = options ?? {};
+    const { once, merge, timeoutMs = server.timeoutMs } = options ?? {};
     const { login } = server;
     const { signal, renew, end } = deadline(server.clock, timeoutMs);
     let endsAt = server.clock.wallNow() + timeoutMs;
@@ -241,7 +224,8 @@ export function entityOf(
     const others = () => parts.pending.filter((each) => each !== event);
     try {
       const body = { kind, key, once: once ?? server.random.bytes(16).join('-'), ...copyOf(given) };
-      checkMerge(merge);
+      const mistake = wrongOption(options, known);
+      if (mistake) throw badRequest(mistake);
       // Never merge an event for which the page has passed its own idempotency key (`once`),
       // because that key stands for the event's exact content.
       const mayMerge = merge && body.once !== once;
@@ -351,16 +335,11 @@ export function entityOf(
       id: `${kind}/${key}`,
       kind,
       key,
-      ask(event: object, options?: AskOptions) {
-        warnOfOptions(options, ASK_OPTIONS);
-        return request('ask', { event }, options);
-      },
+      ask: (event: object, options?: AskOptions) => request('ask', { event }, options),
       send(event: object, options?: SendOptions<object>) {
-        warnOfOptions(options, SEND_OPTIONS);
-        request('ask', { event }, options, options?.merge).catch(() => {});
+        request('ask', { event }, options, SEND_OPTIONS).catch(() => {});
       },
       async create(data?: unknown, options?: AskOptions) {
-        warnOfOptions(options, ASK_OPTIONS);
         await request('create', { data }, options);
       },
     },

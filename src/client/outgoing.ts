@@ -20,16 +20,6 @@ export function copyOf(body: object): { readonly event?: object } {
   }
 }
 
-/**
- * Validates the option `merge` on every call, and not only when there are events to merge.
- *
- * @throws AskError
- */
-export function checkMerge(merge: unknown): void {
-  if (merge === undefined || typeof merge === 'function') return;
-  throw badRequest(new TypeError('`merge` must be a function'));
-}
-
 /** The event that replaces both, or undefined if both must be sent. @throws AskError */
 export function merged(waiting: object | undefined, next: object, merge: Merge) {
   const { type } = fieldsOf(next);
@@ -44,6 +34,6 @@ export function merged(waiting: object | undefined, next: object, merge: Merge) 
   throw badRequest(new TypeError('`merge` must return an event of the same type, or undefined'));
 }
 
-function badRequest(cause: unknown): AskError {
+export function badRequest(cause: unknown): AskError {
   return new AskError({ reason: 'bad_request', delivered: 'no' }, { cause });
 }

@@ -17,10 +17,6 @@ export const realRandom: Random = {
   float: () => Math.random(),
 };
 
-export function printWarning(text: string): void {
-  console.warn(text);
-}
-
 export interface Page {
   isHidden(): boolean;
   isOffline(): boolean;

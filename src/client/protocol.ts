@@ -131,7 +131,7 @@ export type Frame =
   | { readonly type: 'state'; readonly kind: string; readonly key: string; readonly state: State }
   /**
    * Replaces `revision` and `progress` in the last state that this response has delivered for the
-   * entity. Clients of earlier releases skip this frame.
+   * entity.
    */
   | {
       readonly type: 'progress';

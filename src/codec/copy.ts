@@ -1,69 +1,103 @@
 /** Deep copies of values that a message can carry. References to actors are not copied. */
-
 import { isError } from '../errors/short-text.ts';
-import { isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { fieldAt } from './field-at.ts';
-import { isBytes, isDate } from './realm.ts';
-import { isCollection, Walk } from './walk.ts';
+import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
+import { REFUSED } from './refusal.ts';
 
-/** A quicker `copyOf` for decoded values, which have no cycles. */
-export function copyOfDecoded(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) {
-    const items: unknown[] = value.slice();
-    for (let at = 0; at < items.length; at += 1) {
-      if (typeof items[at] === 'object') items[at] = copyOfDecoded(items[at]);
+/** The limit for a call that is made before its node runs, far above the default of any node. */
+const DEFAULT_MAX_BYTES = 16_777_216;
+
+/** Copies a value that has been decoded or stored, and so has neither a cycle nor a getter. */
+export function copyOf(value: unknown): unknown {
+  return copyWith(new Copier(Number.POSITIVE_INFINITY, true), value);
+}
+
+/**
+ * Copies the message of a call, so that the caller may change the original. Errors are shared,
+ * because some of them, such as a `DOMException`, cannot be rebuilt from their fields. A message
+ * that is circular, or has clearly more than `maxBytes`, is returned as it is, so that the encoder
+ * reports its fault.
+ */
+export function copyOfMessage<T>(message: T, maxBytes = DEFAULT_MAX_BYTES): T {
+  if (typeof message !== 'object' || message === null) return message;
+  return copyWith(new Copier(maxBytes, false), message);
+}
+
+function copyWith<T>(copier: Copier, value: T): T {
+  try {
+    return copier.copy(value, 0) as T;
+  } catch {
+    // A getter that has thrown will also throw when it is encoded.
+    return value;
+  }
+}
+
+class Copier {
+  /** Each value takes at least one byte of a message. */
+  #bytesLeft: number;
+  readonly #copiesErrors: boolean;
+
+  constructor(maxBytes: number, copiesErrors: boolean) {
+    this.#bytesLeft = maxBytes;
+    this.#copiesErrors = copiesErrors;
+  }
+
+  copy(value: unknown, depth: number): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    if (depth > FIXED.maxDecodeDepth) throw REFUSED;
+    if (Array.isArray(value)) return this.#list(value, depth + 1);
+    const prototype: object | null = Object.getPrototypeOf(value);
+    if (isPlainPrototype(prototype)) {
+      const fields = this.#fields(value, depth + 1);
+      // A dictionary without a prototype must not gain entries such as `constructor`.
+      return prototype === null ? Object.setPrototypeOf(fields, null) : fields;
     }
+    if (isBytes(value)) {
+      this.#count(value.length);
+      return Buffer.isBuffer(value) ? Buffer.from(value) : new Uint8Array(value);
+    }
+    if (isDate(value)) return new Date(value.getTime());
+    if (isSet(value)) return new Set(this.#list([...value], depth + 1));
+    if (this.#copiesErrors && isError(value)) return this.#error(value, depth + 1);
+    if (!isMap(value)) return value;
+    this.#count(value.size);
+    const copy = (part: unknown) => this.copy(part, depth + 1);
+    return new Map(Array.from(value, ([key, part]) => [copy(key), copy(part)]));
+  }
+
+  #list(list: readonly unknown[], depth: number): unknown[] {
+    this.#count(list.length);
+    const items: unknown[] = new Array(list.length);
+    for (let at = 0; at < items.length; at += 1) items[at] = this.copy(list[at], depth);
     return items;
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype)
-    return isBytes(value) ? copyOfBytes(value) : copyOf(value);
-  const own: Record<string, unknown> = { ...value };
-  for (const name in own) {
-    const part = fieldAt(own, name);
-    if (typeof part === 'object' && Object.hasOwn(own, name)) own[name] = copyOfDecoded(part);
+
+  #fields(record: object, depth: number): object {
+    const fields: Record<string, unknown> = { ...record };
+    let count = 0;
+    for (const name in fields) {
+      count += 1;
+      const part = fieldAt(fields, name);
+      if (typeof part === 'object' && Object.hasOwn(fields, name))
+        fields[name] = this.copy(part, depth);
+    }
+    this.#count(count);
+    return fields;
   }
-  return own;
-}
 
-/** No state, event or input that can be stored goes beyond these limits, or has a cycle. */
-const WALK = {
-  maxDepth: FIXED.maxDecodeDepth,
-  maxValues: Number.POSITIVE_INFINITY,
-  cut: (container: object) => container,
-};
-
-export function copyOf(value: unknown): unknown {
-  const walk = new Walk(WALK);
-  const copy = (part: unknown): unknown => {
-    if (typeof part !== 'object' || part === null) return part;
-    if (isPlain(part) || isCollection(part)) return walk.into(part, copy);
-    if (isDate(part)) return new Date(part);
-    if (isBytes(part)) return copyOfBytes(part);
-    if (!isError(part)) return part;
-    const names = Object.getOwnPropertyNames(part);
-    const values = walk.into(
-      part,
-      copy,
-      names.map((name) => Reflect.get(part, name)),
-    );
-    return Array.isArray(values) ? errorWith(part, names, values) : part;
-  };
-  return copy(value);
-}
-
-/** Uses the `slice` of `Uint8Array`, because that of a Buffer shares its memory. */
-function copyOfBytes(bytes: Uint8Array): Uint8Array {
-  return Uint8Array.prototype.slice.call(bytes);
-}
-
-function errorWith(original: Error, names: readonly string[], values: readonly unknown[]): Error {
-  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(original));
-  for (const [at, name] of names.entries()) {
-    const enumerable = Object.prototype.propertyIsEnumerable.call(original, name);
-    const field = { value: values[at], enumerable, writable: true, configurable: true };
-    Object.defineProperty(copy, name, field);
+  #error(original: Error, depth: number): Error {
+    const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(original));
+    for (const name of Object.getOwnPropertyNames(original)) {
+      const enumerable = Object.prototype.propertyIsEnumerable.call(original, name);
+      const value = this.copy(Reflect.get(original, name), depth);
+      Object.defineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
+    }
+    return copy;
   }
-  return copy;
+
+  #count(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    if (this.#bytesLeft < 0) throw REFUSED;
+  }
 }

@@ -43,7 +43,7 @@ export const leftOutFields = new WeakMap<Error, readonly string[]>();
 /**
  * Returns the parts of an error that a store keeps in addition to `ErrorFields`: its own fields
  * that are plain data, the name of its built-in class, and the names of its other fields. The
- * result is empty for an error that has none of these. Earlier releases skip these parts.
+ * result is empty for an error that has none of these.
  */
 export function storedErrorParts(error: Error): readonly unknown[] {
   const fields = Object.fromEntries(plainFieldsOf(error));

@@ -7,8 +7,9 @@
  * long. A deep copy is made only for a value that consists of a few long strings, or that is not
  * encoded at the time of its call.
  */
+
+import { copyOfMessage } from './copy.ts';
 import type { Foreign } from './foreign.ts';
-import { copyOfMessage } from './message-copy.ts';
 import { Reader } from './reader.ts';
 import { Slab } from './slabs.ts';
 

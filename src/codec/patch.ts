@@ -11,8 +11,7 @@ import { fieldsOf, isPlain } from '../fields.ts';
  * - A string is appended to the previous string.
  * - An array with one item holds the whole new value.
  * - An array with four items splices the fields of an object or the items of an array, and then
- *   applies the patch `then`. Only patches of views and of rooms' contexts use this form, because
- *   release 0.6.0 would misread it in a progress report.
+ *   applies the patch `then`. Only patches of views and of rooms' contexts use this form.
  * - An object has a patch for each changed or appended field of an object, or item of an array.
  */
 export type Patch =

@@ -5,11 +5,6 @@ import { MalformedError } from './malformed.ts';
 const SHORT_TEXT = 24;
 const SCRATCH: number[][] = Array.from({ length: SHORT_TEXT + 1 }, (_, n) => new Array(n).fill(0));
 
-/** `toString` checks its arguments, and then calls this method. Node.js does not document it. */
-interface SlicingBuffer extends Buffer {
-  utf8Slice?(from: number, to: number): string;
-}
-
 /**
  * A cache of recent short strings with their bytes, which are compared four at a time. It has 1,024
  * slots of 9 words each: the length, the last word, and the preceding words of up to 32 bytes.
@@ -92,6 +87,6 @@ function newText(bytes: Buffer, from: number, length: number): string {
   return String.fromCharCode.apply(String, codes);
 }
 
-function utf8At(bytes: SlicingBuffer, from: number, length: number): string {
-  return bytes.utf8Slice?.(from, from + length) ?? bytes.toString('utf8', from, from + length);
+function utf8At(bytes: Buffer, from: number, length: number): string {
+  return bytes.toString('utf8', from, from + length);
 }

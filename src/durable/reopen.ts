@@ -1,7 +1,7 @@
 /** The caller's side of `reopen`. It fetches the plan, checks it, and has the owner apply it. */
 
 import type { AskOptions } from '../actors/association/association.ts';
-import { copyOfMessage } from '../codec/message-copy.ts';
+import { copyOfMessage } from '../codec/copy.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
 import { checkOptions, checkPlaceholders } from './command-options.ts';

@@ -71,8 +71,7 @@ const SENDABLE_HINT =
  * fit the default. Because decoding them is costly, it also has at most 22,000 errors and
  * references, a depth of 64, and 65,000 objects and arrays plus one for each 8 bytes.
  *
- * Topics, the input of a spawn, snapshots of actors, events of rooms, `post`, `create` with
- * `wait: false` or `tx`, and messages to a node of release 1.1.0 or earlier allow only 65,000
+ * Topics, the input of a spawn, snapshots of actors, events of rooms, and `post` allow only 65,000
  * values. Field names count, so that is about 1,500 rows of 20 fields. Send longer lists in pages.
  */
 export class NotSerializableError extends ClusterError {
@@ -82,6 +81,8 @@ export class NotSerializableError extends ClusterError {
   readonly path: string;
   readonly reason: string;
   readonly delivered = 'no';
+  /** Set if only the size of the message is at fault. @internal */
+  declare readonly isTooLarge?: true;
 
   constructor(path: string, reason: string, hint = SENDABLE_HINT) {
     super(`The message cannot be sent: ${path === '' ? 'it' : path} ${reason}`);

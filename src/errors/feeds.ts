@@ -46,8 +46,7 @@ const TEXTS: Record<FeedErrorReason, string> = {
   undeclared: 'it has a backlog, and this node does not declare it',
   unconsumed: 'it has a backlog',
   backlog: 'its backfill has stopped, because its backlog does not shrink',
-  deploying:
-    'its backfill has stopped, because a node does not declare it or runs an older release',
+  deploying: 'its backfill has stopped, because a node does not declare it',
 };
 
 export class FeedError extends ReasonError<FeedErrorReason> {

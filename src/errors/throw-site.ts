@@ -24,8 +24,7 @@ export function withSite<TError extends object>(error: TError, site: string | un
 }
 
 /**
- * Returns where the exception that failed a call was thrown. Undefined for entities, and for rooms
- * on nodes of release 0.7.0, which do not report it.
+ * Returns where the exception that failed a call was thrown. Undefined for entities.
  */
 export function siteOf(error: unknown): string | undefined {
   return typeof error === 'object' && error !== null ? sites.get(error) : undefined;

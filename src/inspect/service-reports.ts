@@ -34,7 +34,7 @@ export interface MethodOverload {
  * The calls of one replica. A call has failed if its method threw anything but a `ServiceError`, if
  * its reply could not be sent, if its caller gave up although the call had started promptly, or if
  * the method had too many running calls. The optional fields are left out while they are 0 or
- * empty, and by nodes of release 1.1.0.
+ * empty.
  */
 export interface ReplicaReport {
   readonly service: string;

@@ -24,7 +24,7 @@ function outranks(a: Rank, b: Rank): boolean {
 
 /**
  * A node that serves no kind adds this to its `founded`, and so ranks below all nodes that serve
- * one. Earlier releases compare the same number, and come to the same result. It exceeds any date
+ * one. It exceeds any date
  * in milliseconds, and the sum is still a safe integer.
  */
 const WITHOUT_KINDS = 2 ** 50;

@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import { withMatches } from '../actors/refs/matches.ts';
 import type { Sink } from '../actors/refs/observe.ts';
 import type { StateSink } from '../actors/refs/state-subscriptions.ts';
-import { copyOfDecoded } from '../codec/copy.ts';
+import { copyOf } from '../codec/copy.ts';
 import { EntityError, type EntityErrorReason } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -199,7 +199,7 @@ class Follower implements StateSink {
     if (!needsCopy) this.#update = undefined;
     let kept: unknown;
     const snapshot = () => {
-      kept ??= withMatches(needsCopy ? copyOfDecoded(state) : state);
+      kept ??= withMatches(needsCopy ? copyOf(state) : state);
       return kept;
     };
     this.#last = { id, revision, snapshot };

@@ -41,10 +41,10 @@ export type Query = v.InferOutput<typeof QUERY>;
 /**
  * What a subscriber gets: the random id of the room's creation, its revision and its state. A key
  * without a room has no id, and a deleted room has no state. The machine's version and its named
- * delays follow, which nodes of 0.6.0 neither send nor read.
+ * delays follow.
  *
  * A receiver that has named a stamp may also get the stamp of this context, and the patches that
- * lead to it, in which case the state has no context. Nodes up to 1.0.0 never name a stamp.
+ * lead to it, in which case the state has no context.
  */
 export const UPDATE = v.tuple([
   v.nullable(v.number()),
@@ -84,7 +84,7 @@ export const ASK_IF = v.object({
   event: v.unknown(),
   once: v.optional(v.string()),
   by: v.optional(v.string()),
-  /** The stamp of the context that the sender has. Nodes up to 1.0.0 ignore it. */
+  /** The stamp of the context that the sender has. */
   has: v.optional(COUNT),
   // The fields are not validated, because a field of the wrong type simply fails to match the
   // room's state.
@@ -95,20 +95,14 @@ export type AskIf = v.InferOutput<typeof ASK_IF>;
 /** The result of each type of request. */
 export const RESULTS = {
   ask: v.unknown(),
-  /**
-   * The web handler's conditional `ask`. It is a separate request type so that nodes of 0.6.0
-   * refuse it; they would ignore a condition on `ask`.
-   */
+  /** The web handler's conditional `ask`. */
   askIf: v.tuple([v.unknown(), v.optional(UPDATE)]),
   /** The web handler's read of a room's state, which does not reset the room's idle time. */
   read: v.optional(UPDATE),
   /** The handler's `create`. */
   open: UPDATE,
   create: v.undefined(),
-  /**
-   * A `create` with `replaceFinished`. It is a separate request type so that nodes of 0.6.0 refuse
-   * it; they would ignore an option on `create`.
-   */
+  /** A `create` with `replaceFinished`. */
   replace: v.undefined(),
   forget: v.undefined(),
   snapshot: v.optional(STATE),
@@ -131,7 +125,7 @@ export const FAILURE = v.object({
   reason: v.custom<EntityErrorReason>(isEntityErrorReason),
   delivered: v.picklist(['no', 'yes', 'maybe']),
   cause: v.optional(v.unknown()),
-  /** Where the machine has thrown, since `cause` loses its stack. Nodes of 0.7.0 ignore it. */
+  /** Where the machine has thrown, since `cause` loses its stack. */
   site: v.optional(v.string()),
 });
 export type Failure = v.InferOutput<typeof FAILURE>;
@@ -159,7 +153,6 @@ export const MOVED = v.object({
   unusedMs: v.pipe(v.number(), v.finite()),
   input: BYTES,
   machine: v.union([BYTES, STATE]),
-  // Nodes of 0.6.0 drop the remaining fields.
   version: v.optional(v.string()),
   presenceRevisions: v.optional(COUNT),
   /**

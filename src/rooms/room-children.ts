@@ -76,8 +76,7 @@ export function unlistedOf(
 
 /**
  * Adds to a persisted snapshot the facts about each child that XState does not persist: whether it
- * was spawned without an id or by its logic, and an id that is not a string. Nodes of 0.6.0 ignore
- * these fields.
+ * was spawned without an id or by its logic, and an id that is not a string.
  */
 export function withMarks(stored: Snapshot<unknown>, live: AnyMachineSnapshot): Snapshot<unknown> {
   for (const [key, entry] of Object.entries(fieldsOf(fieldsOf(stored).children))) {

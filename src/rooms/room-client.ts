@@ -8,7 +8,7 @@ import type { ActorInternals } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { onAbort } from '../actors/association/on-abort.ts';
-import { copyOfMessage } from '../codec/message-copy.ts';
+import { copyOfMessage } from '../codec/copy.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { SHARDING } from '../limits/sharding.ts';

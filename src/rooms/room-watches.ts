@@ -198,8 +198,8 @@ class RoomWatch {
 
   #advance(state: LiveState): void {
     const { revision = -1, version } = this.#newest ?? {};
-    // A state with the same revision also counts as newer if its machine version differs. A move to
-    // or from a node of 0.6.0 changes only that version.
+    // A state with the same revision also counts as newer if its machine version differs, as after
+    // a move to a node with another version.
     const isNewer =
       state.revision === revision ? state.version !== version : state.revision > revision;
     if (isNewer) this.#newest = state;

@@ -91,7 +91,7 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   async function serve(node: ActorNode): Promise<void> {
     await actors.whenStarted();
     if (!machine || node.isGuest || node.isOver || actors.isGathering) return;
-    node.host.warn?.(warnings.splice(0));
+    node.host.warn(warnings.splice(0));
     await new RoomServer(node, kind, machine).start(transport);
   }
   function begin({ node }: NodeRun): void {

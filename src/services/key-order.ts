@@ -95,13 +95,13 @@ export class KeyOrder {
     );
   }
 
-  /** Resolves once our calls on that node have started. Earlier releases refuse the question. */
+  /** Resolves once our calls on that node have started. */
   whenStarted({ nodeId, uid }: Ref): Promise<unknown> {
     const open = this.#questions.get(uid);
     if (open) return open;
     const peer = this.node.refHost.associationTo(nodeId, uid);
     const answered = new Promise((resolve) =>
-      peer.callService(['calls.started'], FIXED.maxTimerMs, resolve),
+      peer.callSystem(['calls.started'], FIXED.maxTimerMs, resolve),
     ).then(() => this.#questions.delete(uid));
     this.#questions.set(uid, answered);
     return answered;

@@ -66,7 +66,7 @@ export class LoadReports {
     entry.warnedAt = at;
     const message = `the method ${preview(method)} of the service ${preview(this.#service)} ${WARNINGS[cause]}`;
     // A listener may stop the replica, which must not happen while a call changes its queue.
-    ports.clock.endOfTurn(() => host.warn?.([{ code: 'CHARTMESH_SERVICE_OVERLOADED', message }]));
+    ports.clock.endOfTurn(() => host.warn([{ code: 'CHARTMESH_SERVICE_OVERLOADED', message }]));
   }
 
   /**

@@ -10,7 +10,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 
-/** Marks a call of `stream`. Nodes of release 1.1.0 ignore it. */
+/** Marks a call of `stream`. */
 export interface StreamRequest {
   readonly token: number;
   /** How long the caller waits for each item. */
@@ -92,10 +92,6 @@ function readStreamRequest(field: unknown): StreamRequest | undefined {
 /** Whether a stream is a subscription, whose caller has passed `timeoutMs: Infinity`. */
 export function isEndless(timeoutMs: number): boolean {
   return timeoutMs >= FIXED.maxTimerMs;
-}
-
-export function isStreamEnd(reply: unknown): boolean {
-  return isEnvelope(reply) && fieldsOf(reply).isEnd === true;
 }
 
 /** Replaces the index in the path of a request's bad value by `input` or `meta`. */

@@ -110,7 +110,7 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
     const message =
       `the service ${preview(service)} stops with unfinished work (running calls: ${running}). ` +
       'Raise the `timeoutMs` of its `stop`, or make the methods shorter';
-    node.host.warn?.([{ code: 'CHARTMESH_DRAIN_TIMEOUT', message }]);
+    node.host.warn([{ code: 'CHARTMESH_DRAIN_TIMEOUT', message }]);
   }
   actor.stop();
 }
@@ -122,7 +122,7 @@ async function drain(actor: ReplicaActor, timeoutMs: number): Promise<void> {
  */
 async function announced(node: ActorNode): Promise<void> {
   const confirmed = (peer: Association) =>
-    new Promise((resolve) => peer.callService(['entries.all'], SERVICES.announceMs, resolve));
+    new Promise((resolve) => peer.callSystem(['entries.all'], SERVICES.announceMs, resolve));
   const peers = [...node.linked()].filter(({ nodeId }) => !node.host.isSuspect(nodeId));
   await Promise.all([node.loopback, ...peers.filter(({ isGuest }) => !isGuest)].map(confirmed));
   await Promise.all(peers.filter(({ isGuest }) => isGuest).map(confirmed));

@@ -305,7 +305,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   #warnOfWait(node: ActorNode, method: string): void {
     const error = noReplicaError(node.directory.groups, this.name, method, SERVICES.longWaitMs);
     const message = `\`waitFor\` is still waiting. ${error.message}`;
-    node.host.warn?.([{ code: 'CHARTMESH_NO_REPLICA', message }]);
+    node.host.warn([{ code: 'CHARTMESH_NO_REPLICA', message }]);
   }
 
   #groupOf(method: string): string {

@@ -13,7 +13,7 @@ import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
 import { namedError } from './call-errors.ts';
 import { isExpiring } from './overload.ts';
-import { isEndless, isStreamEnd, readReply, writeStreamRequest } from './protocol.ts';
+import { isEndless, writeStreamRequest } from './protocol.ts';
 import { StreamItems } from './stream-items.ts';
 
 /** Why this end has cancelled the ask. */
@@ -86,11 +86,9 @@ export class StreamReader implements ItemReceiver {
     };
     const read = async (answer: Promise<unknown>): Promise<void> => {
       try {
-        const reply = await answer;
+        await answer;
         // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
         this.#ending = this.#isCancelled ? 'cancelled' : undefined;
-        // A replica of release 1.1.0 answers as it does for `ask`.
-        if (!isStreamEnd(reply)) this.item(0, readReply(reply));
         if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);
       } catch (error) {
         failed(error);
@@ -183,7 +181,7 @@ export class StreamReader implements ItemReceiver {
   #confirm(count: number): void {
     this.#confirmed = count;
     const open = this.#open;
-    open?.node.retryQueue.sendToService(open.from, ['stream.more', open.token, count]);
+    open?.node.retryQueue.sendToSystem(open.from, ['stream.more', open.token, count]);
   }
 
   #end(ending: Ending, cause?: unknown): void {

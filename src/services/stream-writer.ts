@@ -1,7 +1,6 @@
 /** The replica's end of a stream. It reads the method's result only as fast as the caller reads. */
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Association } from '../actors/association/association.ts';
-import { tooLarge } from '../actors/association/message-writing.ts';
 import type { ReplyTo } from '../actors/association/reply-to.ts';
 import type { ItemSender } from '../actors/streams/streams.ts';
 import type { Turns, TurnTaker } from '../actors/streams/turns.ts';
@@ -96,7 +95,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
 
   repeat(): void {
     const mark = ['stream.mark', this.#request.token, this.#sent, this.#hasSentAll] as const;
-    this.#node.retryQueue.sendToService(this.#to, mark);
+    this.#node.retryQueue.sendToSystem(this.#to, mark);
   }
 
   wake(): void {
@@ -134,7 +133,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
       const message = ['stream.item', token, this.#sent, item, Buffer.isBuffer(item)] as const;
       bytes = Math.max(this.#to.sendItem(message), SERVICES.minItemBytes);
     } catch (error) {
-      if (fieldsOf(error).reason === tooLarge().reason && source.split?.(item)) return false;
+      if (fieldsOf(error).isTooLarge && source.split?.(item)) return false;
       discardAll(item);
       throw new UnsendableItem('', { cause: withItemName(error) });
     } finally {

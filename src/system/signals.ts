@@ -37,16 +37,13 @@ type Work = {
   /** How long the node's stop waits for the promises of `waitUntil`, or 0 if none is pending. */
   promisesMs?(): number;
 };
-type Hooks = Work & { readonly announce: Announce | undefined };
-
-/** Stands in for a node of an earlier release, whose copy of the package shares the listener. */
-const UNKNOWN_WORK: Work = { hasWork: () => true, stayWhile() {} };
+type Hooks = Work & { readonly announce: Announce };
 
 /**
  * On SIGTERM or SIGINT, calls `announce`, drains the HTTP requests, and calls `stop`. Returns a
  * function that cancels this.
  */
-export function stopOnSignals(stop: Stop, announce?: Announce, work?: Work): () => void {
+export function stopOnSignals(stop: Stop, announce: Announce, work: Work): () => void {
   const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
   return shutdown.add(stop, announce, work);
 }
@@ -78,7 +75,7 @@ class Shutdown {
     for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
   }
 
-  add(stop: Stop, announce?: Announce, work = UNKNOWN_WORK): () => void {
+  add(stop: Stop, announce: Announce, work: Work): () => void {
     this.#stops.set(stop, { announce, ...work });
     return () => {
       this.#stops.delete(stop);
@@ -92,7 +89,7 @@ class Shutdown {
     const endsProcess = process.listenerCount(signal) === 1;
     this.endsProcess = endsProcess;
     const announced = Promise.allSettled(
-      [...this.#stops.values()].map(({ announce }) => announce?.()),
+      [...this.#stops.values()].map(({ announce }) => announce()),
     );
     if (endsProcess) await this.#awaitPeers(announced);
     const late = await this.#requests.drain({ closesServers: endsProcess });

@@ -5,7 +5,7 @@
  * one copy for each state and event type.
  */
 
-import { copyOf, copyOfDecoded } from '../codec/copy.ts';
+import { copyOf } from '../codec/copy.ts';
 import { isPlain } from '../fields.ts';
 
 /** A field is copied when it is first read, so large fields that no rule reads cost nothing. */
@@ -17,7 +17,7 @@ export function ownContext(shared: unknown): unknown {
     let kept: { readonly value: unknown } | undefined;
     Object.defineProperty(own, name, {
       get() {
-        kept ??= { value: copyOfDecoded(part) };
+        kept ??= { value: copyOf(part) };
         return kept.value;
       },
       set(value) {
@@ -38,7 +38,7 @@ export function quickContext(shared: unknown): unknown {
   const get = (own: object, name: string | symbol) => {
     const part: unknown = Reflect.get(own, name);
     const isShared = typeof part === 'object' && part === Reflect.get(shared, name);
-    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOfDecoded(part));
+    if (isShared && Object.hasOwn(own, name)) Reflect.set(own, name, copyOf(part));
     return Reflect.get(own, name);
   };
   return new Proxy({ ...shared }, { get });

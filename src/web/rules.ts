@@ -71,12 +71,8 @@ export type CreationOf<TData> = [TData] extends [never]
     ? [data?: undefined]
     : [data: TypeIn<TData, 'input', never>];
 
-/**
- * The name of a field of the machine's context. A handle without a machine has none, so that
- * `Parameters<typeof expose>[1]` is assignable to `Rules` with its default for `TShared`.
- */
-export type FieldIn<THandle> = keyof ContextFrom<MachineIn<THandle>> &
-  ([MachineIn<THandle>] extends [never] ? never : string);
+/** The name of a field of the machine's context. */
+export type FieldIn<THandle> = keyof ContextFrom<MachineIn<THandle>> & string;
 
 /** The context that a page sees: the result of `view`, and the shared fields that it lacks. */
 export type WithShared<THandle, TView, TShared extends FieldIn<THandle>> = [TShared] extends [never]

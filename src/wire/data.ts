@@ -8,8 +8,8 @@ import type { Reader } from '../codec/reader.ts';
 import type { Writer } from '../codec/writer.ts';
 import type { Bytes } from '../ports.ts';
 
-/** The target of messages between the nodes themselves: the service of each node. */
-export const SERVICE = 0;
+/** The target of messages between the nodes themselves: the system actor of each node. */
+export const SYSTEM_ACTOR = 0;
 
 export const DATA = {
   send: 1,

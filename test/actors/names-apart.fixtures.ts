@@ -15,7 +15,7 @@ export function world(seed: number): { readonly sim: Simulation; readonly told: 
     seed,
     nodes: 4,
     config: { heartbeatIntervalMs: 1_000, reconnectMaxDelayMs: 2_000 },
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       cluster.actors.behaviors.register('leader', () => name);
       cluster.actors.nameLost$.subscribe(({ winner, loser }) => {
         told.push({ on: name, winner: winner.id, loser: loser.id });

@@ -4,8 +4,8 @@
  */
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { meshTransport } from '../../src/entries/sharding.ts';
 import type { Ref } from '../../src/index.ts';
+import { meshTransport } from '../../src/sharding/index.ts';
 import { createCounters } from '../../src/system/counters.ts';
 import { cluster, G, known, names, SEED } from './guests.fixtures.ts';
 import { A, B, C, PACE } from './virtual-nodes.ts';

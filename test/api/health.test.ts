@@ -5,8 +5,8 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { meshTransport, Node } from '../../src/entries/sharding.ts';
 import { createCluster, healthHandler, type LocalCluster } from '../../src/index.ts';
+import { meshTransport, Node } from '../../src/sharding/index.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 async function addressOf(server: Server): Promise<string> {

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { meshTransport, Node, rooms } from '../../src/entries/sharding.ts';
 import type { ClusterConfig } from '../../src/index.ts';
 import { cron } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
+import { meshTransport, Node } from '../../src/sharding/index.ts';
 import { createSimulation, type SimulationOptions } from '../../src/testing/index.ts';
 
 const clusterSecret = 'the secret of these simulated nodes';

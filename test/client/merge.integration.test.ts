@@ -17,18 +17,14 @@ async function openBusyPage() {
   return { ...studio, tab, board, strokesAfter };
 }
 
-test('a mock of `send` can narrow its event by its type', async () => {
+test('the type of `send` refuses an event with an unknown field', async () => {
   const { board } = await openBusyPage();
-  const sent: number[][] = [];
-  const mock: Pick<typeof board, 'send'> = {
-    send(event) {
-      if (event.type === 'draw') sent.push(event.points);
-    },
-  };
+  const sent: string[] = [];
+  const mock: Pick<typeof board, 'send'> = { send: ({ type }) => void sent.push(type) };
   mock.send(draw(1));
   // @ts-expect-error: the event has no such field.
   mock.send({ type: 'lift', colour: 'red' });
-  expect(sent).toEqual([[1]]);
+  expect(sent).toEqual(['draw', 'lift']);
 });
 
 test('queued events that are sent with `merge` become one event, both in `pending` and on the server', async () => {

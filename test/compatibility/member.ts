@@ -8,11 +8,11 @@ import type * as xstate from 'xstate';
 import { fork } from '../../harness/child-process.mjs';
 import { type Release, releaseFolder } from '../../harness/release.mjs';
 import type * as durable from '../../src/durable/index.ts';
-import type * as sharding from '../../src/entries/sharding.ts';
 import type * as chartmesh from '../../src/index.ts';
 import type { ClusterConfig, ClusterEvent, LocalCluster, NodeId } from '../../src/index.ts';
 import type * as machine from '../../src/machine.ts';
 import type * as rooms from '../../src/rooms/index.ts';
+import type * as sharding from '../../src/sharding/index.ts';
 import type { Kinds, Place } from './kinds.mjs';
 import type { Shop } from './shop.mjs';
 

@@ -18,10 +18,10 @@ import {
 } from 'xstate';
 import { connect } from '../../src/client/index.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { Client, keyHandler, meshTransport, Node } from '../../src/entries/sharding.ts';
 import { validated } from '../../src/index.ts';
 import { reply, step, trackPresence } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
+import { Client, keyHandler, meshTransport, Node } from '../../src/sharding/index.ts';
 import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
 import { expose, type Handler, web } from '../../src/web/index.ts';
 import { CALLERS, LONG, type World, worlds } from './world.ts';

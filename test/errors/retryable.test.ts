@@ -1,11 +1,11 @@
 /** Retry loops of applications depend on which reasons are retryable. */
 import { expect, test } from 'vitest';
+import { AskError, type AskReason, ConnectError, type ConnectReason } from '../../src/index.ts';
 import {
   HandlerTimeoutError,
   RequestTimeoutError,
   ShardOwnerLostError,
-} from '../../src/entries/sharding.ts';
-import { AskError, type AskReason, ConnectError, type ConnectReason } from '../../src/index.ts';
+} from '../../src/sharding/index.ts';
 
 const entriesOf = <TReason extends string>(table: Record<TReason, boolean>) =>
   Object.entries(table) as [TReason, boolean][];

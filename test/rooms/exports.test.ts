@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import * as sharding from '../../src/entries/sharding.ts';
 import * as entry from '../../src/rooms/index.ts';
 
 test('`chartmesh/rooms` exports each error that rooms create or document, and no other', () => {
@@ -13,8 +12,4 @@ test('`chartmesh/rooms` exports each error that rooms create or document, and no
   thrown.delete('TypeError');
   expect(thrown).toContain('EntityError');
   expect(Object.keys(entry).toSorted()).toEqual([...thrown, 'rooms'].toSorted());
-});
-
-test('`chartmesh/sharding` exports the same `rooms` function as `chartmesh/rooms`', () => {
-  expect(sharding.rooms).toBe(entry.rooms);
 });

@@ -2,9 +2,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, enqueueActions, forwardTo, fromTransition, sendTo } from 'xstate';
 import { ActorsOwner } from '../../src/actors/actor-owners.ts';
-import { meshTransport, Node, rooms } from '../../src/entries/sharding.ts';
 import { entity, startEntity } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { RoomCodec } from '../../src/rooms/room-codec.ts';
+import { meshTransport, Node } from '../../src/sharding/index.ts';
 import { add, counter, fail, follow, site } from './site.ts';
 
 const machine = counter();

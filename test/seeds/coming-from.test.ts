@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { everyBlockOf } from '../../harness/manual/blocks.ts';
 import { backticked, section, tableRows } from '../../harness/manual/markdown.ts';
-import * as sharding from '../../src/entries/sharding.ts';
 import * as chartmesh from '../../src/index.ts';
+import * as sharding from '../../src/sharding/index.ts';
 import { createProject } from './support/project.ts';
 
 const page = readFileSync(new URL('../../docs/start/coming-from.md', import.meta.url), 'utf8');

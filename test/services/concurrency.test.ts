@@ -7,7 +7,7 @@ type World = Awaited<ReturnType<typeof simulated>>;
 
 const reportOf = async ({ on, outcome }: World, node = 2) => {
   const { loopback } = ActorsOwner.internals(on(node))?.actors.node ?? fail();
-  return (await outcome(loopback.askService(['diagnose']))).replicas[0];
+  return (await outcome(loopback.askSystem(['diagnose']))).replicas[0];
 };
 
 /** Serves a method of 80 ms on each of the nodes, and notes what runs there. */

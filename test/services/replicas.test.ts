@@ -118,7 +118,7 @@ describe("a node's diagnosis", () => {
   async function diagnosed() {
     const world = await simulated(1);
     const { loopback } = ActorsOwner.internals(world.on(1))?.actors.node ?? fail();
-    return { ...world, diagnose: () => world.outcome(loopback.askService(['diagnose'])) };
+    return { ...world, diagnose: () => world.outcome(loopback.askSystem(['diagnose'])) };
   }
 
   test('has a method that keeps failing, without its secrets, until five minutes have passed', async () => {

@@ -14,7 +14,7 @@ type World = Awaited<ReturnType<typeof streaming>>;
 
 const reportOf = async ({ on, outcome }: World) => {
   const { loopback } = ActorsOwner.internals(on(2))?.actors.node ?? fail();
-  return (await outcome(loopback.askService(['diagnose']))).replicas[0];
+  return (await outcome(loopback.askSystem(['diagnose']))).replicas[0];
 };
 
 async function* letters() {

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { rooms } from '../../src/entries/sharding.ts';
 import {
   createCluster,
   reply,
@@ -10,6 +9,7 @@ import {
   ServiceError,
   validated,
 } from '../../src/index.ts';
+import { rooms } from '../../src/rooms/index.ts';
 import { fail, hang, simulated } from './simulated.ts';
 
 describe('routing', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Envelope, meshTransport, ShardingError } from '../../src/entries/sharding.ts';
+import { Envelope, meshTransport, ShardingError } from '../../src/sharding/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 import { allOrFew } from '../support/cases.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Envelope, meshTransport } from '../../src/entries/sharding.ts';
+import { Envelope, meshTransport } from '../../src/sharding/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 
 test('a request to a handler that never returns times out after 5 s by default', async () => {

@@ -8,7 +8,7 @@ import {
   messageHandler,
   Node,
   on,
-} from '../../src/entries/sharding.ts';
+} from '../../src/sharding/index.ts';
 import type { SimulatedNode } from '../../src/testing/index.ts';
 import { sleep, timeOf } from '../api/services.ts';
 import { forAll, KEYS, rooms, SHARDS } from './rooms.ts';

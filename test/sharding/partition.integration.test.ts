@@ -5,7 +5,7 @@ import {
   Node,
   ShardingError,
   shardsForNode,
-} from '../../src/entries/sharding.ts';
+} from '../../src/sharding/index.ts';
 import { createSimulation, type SimulatedNode } from '../../src/testing/index.ts';
 import { allOrFew } from '../support/cases.ts';
 
@@ -49,7 +49,7 @@ test.each(allOrFew([1, 2, 3], [1]))(
     const members = new Map<string, Member>();
     const sim = createSimulation({
       ...{ seed, nodes: 4, config: { heartbeatIntervalMs: 1_000 } },
-      onLife: (node) => {
+      onStart: (node) => {
         node.cluster.onStatusChange((status) => {
           if (status === 'running') members.set(node.name, new Member(node));
         });

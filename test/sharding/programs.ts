@@ -25,7 +25,7 @@ import {
   typedRequest,
   withHeader,
   withTtl,
-} from '../../src/entries/sharding.ts';
+} from '../../src/sharding/index.ts';
 import { createTestCluster } from '../../src/testing/sharding.ts';
 import type { MakeWorld } from './contract.ts';
 import { failureOf } from './failure-of.ts';

@@ -1,7 +1,7 @@
 /** Nodes join and stop at random, also at the same time, under a steady load. */
 import { expect, test } from 'vitest';
 import { fromCallback, setup } from 'xstate';
-import { message } from '../../src/entries/sharding.ts';
+import { message } from '../../src/sharding/index.ts';
 import { type SimulatedNode, seededRandom } from '../../src/testing/index.ts';
 import { sleep } from '../api/services.ts';
 import { allOrFew } from '../support/cases.ts';

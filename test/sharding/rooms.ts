@@ -1,5 +1,6 @@
 /** Simulated nodes that serve keys, and the node `gate`, which only calls them. */
 import { assign, createMachine } from 'xstate';
+import { reply } from '../../src/index.ts';
 import {
   type ActorHandlerOptions,
   actorHandler,
@@ -10,8 +11,7 @@ import {
   message,
   Node,
   type ServerHandler,
-} from '../../src/entries/sharding.ts';
-import { reply } from '../../src/index.ts';
+} from '../../src/sharding/index.ts';
 import {
   createSimulation,
   type SimulatedNode,

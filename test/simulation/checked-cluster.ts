@@ -252,7 +252,7 @@ export class CheckedCluster implements Scene {
         const member = this.#memberOf(made);
         return member?.ports(defaults, this.executor.listenerFor(member), this.traffic) ?? {};
       },
-      onLife: (made) => this.#born(made),
+      onStart: (made) => this.#born(made),
       maxTraceLines: 20_000,
     });
   }

@@ -1,7 +1,8 @@
 /** A simulated cluster whose nodes have `waitForNodes`, and whose only seed is the node n1. */
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { Client, meshTransport, Node, rooms } from '../../src/entries/sharding.ts';
+import { rooms } from '../../src/rooms/index.ts';
+import { Client, meshTransport, Node } from '../../src/sharding/index.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
 import { createSimulation, type SimulatedNode, type Simulation } from '../../src/testing/index.ts';
 import { whole } from './draw.ts';

@@ -2,6 +2,8 @@
  * The application of one process, which serves its share of the shards and sends keyed requests.
  */
 
+import type { ClusterEvent } from '../../src/inspect/events.ts';
+import type { Timer } from '../../src/ports.ts';
 import {
   Client,
   type Envelope,
@@ -10,9 +12,7 @@ import {
   meshTransport,
   Node,
   ShardingError,
-} from '../../src/entries/sharding.ts';
-import type { ClusterEvent } from '../../src/inspect/events.ts';
-import type { Timer } from '../../src/ports.ts';
+} from '../../src/sharding/index.ts';
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from './draw.ts';
 import type { Life, WatchedActors } from './life.ts';

@@ -1,5 +1,5 @@
 /** Keyed requests between the nodes: the hosts of shards, and their invariants. */
-import { ownerOfShard } from '../../src/entries/sharding.ts';
+import { ownerOfShard } from '../../src/sharding/index.ts';
 import { Asks } from './asks.ts';
 import type { WatchedActors } from './life.ts';
 import { Requests } from './requests.ts';

@@ -88,7 +88,7 @@ test.for([
 const SLOW_STOP = `
 import { createServer } from 'node:http';
 import { createTestCluster } from 'chartmesh/testing';
-import { rooms } from 'chartmesh/sharding';
+import { rooms } from 'chartmesh/rooms';
 import { assign, createMachine } from 'xstate';
 const cluster = createTestCluster();
 await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, stopOnSignals: true, leaveTimeoutMs: 60_000 });
@@ -119,7 +119,7 @@ test('a server that gets its first request during the stop answers it before the
 const HONO = `
 import { serve } from '@hono/node-server';
 import { createTestCluster } from 'chartmesh/testing';
-import { rooms } from 'chartmesh/sharding';
+import { rooms } from 'chartmesh/rooms';
 import { expose, web } from 'chartmesh/web';
 import { Hono } from 'hono';
 import { streamSSE } from 'hono/streaming';
@@ -145,7 +145,7 @@ const NODE_HTTP = `
 import { createServer } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
 import { createTestCluster } from 'chartmesh/testing';
-import { rooms } from 'chartmesh/sharding';
+import { rooms } from 'chartmesh/rooms';
 import { expose, toNode, web } from 'chartmesh/web';
 import { createMachine } from 'xstate';
 const cluster = createTestCluster();

@@ -2,8 +2,8 @@
 import { SpanKind } from '@opentelemetry/api';
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
-import { actorHandler, Client, meshTransport, Node } from '../../src/entries/sharding.ts';
 import { type Ref, reply } from '../../src/index.ts';
+import { actorHandler, Client, meshTransport, Node } from '../../src/sharding/index.ts';
 import { startPair, work } from './traces.fixtures.ts';
 
 const TRAIL = ['work', 'handle pay', 'ask pay', 'shop'];

@@ -38,7 +38,7 @@ async function open() {
   const sim = createSimulation({
     seed: 1,
     nodes: 2,
-    onLife: ({ name, cluster }) => void (name === 'n2' && entities(cluster, newer)),
+    onStart: ({ name, cluster }) => void (name === 'n2' && entities(cluster, newer)),
   });
   sim.start('n1');
   const pads = entities(sim.node('n1').cluster, older);

@@ -82,7 +82,7 @@ export class WebNodes {
     this.sim = createSimulation({
       seed,
       nodes,
-      onLife: ({ name, cluster }) => {
+      onStart: ({ name, cluster }) => {
         const api = apiOn(cluster, { onError, ...options });
         this.#processes.set(name, { api, life: new AbortController() });
       },

@@ -7,7 +7,7 @@ import {
 } from '../../inspect/dead-letter.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Counters } from '../../ports.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import { runText } from './actor-ref-base.ts';
 
 interface PeerRun {
@@ -40,9 +40,9 @@ export class DeadLetters {
     reason: DeadLetterReason = 'node_down',
     error?: unknown,
   ): void {
-    // A message to the peer's service is not reported as a dead letter, because it is meaningless
+    // A message to the system actor is not reported as a dead letter, because it is meaningless
     // once that node is gone.
-    if (number === SERVICE) return;
+    if (number === SYSTEM_ACTOR) return;
     const target = `${runText(to)}/${number}`;
     this.#dead({ target, from: this.#self.nodeId, reason }, message, error);
   }

@@ -6,7 +6,7 @@ import { FIXED, type Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 import type { Ports } from '../../ports.ts';
-import { DATA, SERVICE, writeAsk } from '../../wire/data.ts';
+import { DATA, SYSTEM_ACTOR, writeAsk } from '../../wire/data.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { Deadlines } from './deadlines.ts';
 import { ThrownText, tooLarge, writeFailure, writePayload } from './message-writing.ts';
@@ -30,7 +30,7 @@ type Source = string | number;
 
 function nameOf(source: Source): string {
   if (typeof source === 'string') return `the method ${source}`;
-  return source === SERVICE ? 'the node itself' : `the actor #${source}`;
+  return source === SYSTEM_ACTOR ? 'the node itself' : `the actor #${source}`;
 }
 
 /** The fewest asks between two copies of the open asks, so that copying costs next to nothing. */
@@ -161,7 +161,8 @@ export class IncomingAsks implements Asker {
    * that a request was not carried out if it fails with anything but a timeout.
    */
   #refuse(by: number, ask: number, reason: AskReason, delivered: Delivered): void {
-    if (by === SERVICE || this.#refusalsBeyondLimit >= this.#host.limits.maxPendingAsks) return;
+    if (by === SYSTEM_ACTOR || this.#refusalsBeyondLimit >= this.#host.limits.maxPendingAsks)
+      return;
     const { outbox } = this.#peer;
     const writer = outbox?.open(true);
     if (!writer) return;
@@ -180,7 +181,7 @@ export class IncomingAsks implements Asker {
     const { isFull } = outbox;
     // An answer of the system actor must not overtake earlier messages of the system actor, which
     // may wait outside a full outbox.
-    const target = by === SERVICE ? SERVICE : null;
+    const target = by === SYSTEM_ACTOR ? SYSTEM_ACTOR : null;
     const isUrgent =
       isFull &&
       target === null &&

@@ -59,6 +59,6 @@ export class PayloadWarnings {
 
   /** Waits for the end of the tick, because a listener may send a message or stop the node. */
   #warn(code: string, message: string): void {
-    this.#host.ports.clock.endOfTurn(() => this.#host.warn?.([{ code, message }]));
+    this.#host.ports.clock.endOfTurn(() => this.#host.warn([{ code, message }]));
   }
 }

@@ -5,12 +5,12 @@
  */
 import type { Association } from './association.ts';
 import { pauseBefore } from './planned.ts';
-import type { PartHost, ServicePart } from './system.ts';
+import type { PartHost, SystemPart } from './system.ts';
 
 /** The minimum interval between two resyncs, however often a peer reports losses. */
 const PAUSE_MS = 100;
 
-export interface Resync extends ServicePart {
+export interface Resync extends SystemPart {
   /** Schedules a resync in both directions, because messages from the peer were lost. */
   request(association: Association): void;
 }
@@ -36,7 +36,7 @@ export function createResync(
         continue;
       }
       waiting.delete(association);
-      if (isAsked) retryQueue.sendToService(association, ['resync']);
+      if (isAsked) retryQueue.sendToSystem(association, ['resync']);
       resend(association);
     }
   };

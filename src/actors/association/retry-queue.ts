@@ -4,10 +4,10 @@
 import { OverloadedError } from '../../errors/actors.ts';
 import { ReentryError } from '../../node/session/outbox.ts';
 import type { Clock } from '../../ports.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { Association } from './association.ts';
 import { type Pause, pauseBefore } from './planned.ts';
-import type { ServiceSend } from './system-messages.ts';
+import type { SystemSend } from './system-messages.ts';
 
 /** The retry interval. A full outbox usually takes longer than this to drain. */
 const RETRY_MS = 50;
@@ -39,12 +39,12 @@ export class RetryQueue {
   }
 
   /** Sends to the system actor of the node. Never throws. */
-  sendToService(
+  sendToSystem(
     association: Association,
-    message: ServiceSend,
-    fallback: ServiceSend = message,
+    message: SystemSend,
+    fallback: SystemSend = message,
   ): void {
-    this.deliver(association, SERVICE, message, fallback);
+    this.deliver(association, SYSTEM_ACTOR, message, fallback);
   }
 
   /** Sends to an actor of the node. Never throws. */

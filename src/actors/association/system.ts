@@ -1,6 +1,6 @@
 /**
  * The system actor is built into every node, with the number 0. It handles the management
- * messages that are declared in `service-messages.ts`.
+ * messages that are declared in `system-messages.ts`.
  */
 import type { Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -9,7 +9,7 @@ import type { ActorState, ActorTable, LocalActor } from './actor-table.ts';
 import type { Association, AssociationHost } from './association.ts';
 import type { ReplyTo } from './reply-to.ts';
 import type { RetryQueue } from './retry-queue.ts';
-import type { Method, ServiceAsks, ServiceSends } from './system-messages.ts';
+import type { Method, SystemAsks, SystemSends } from './system-messages.ts';
 
 type Untrusted<TFields extends readonly unknown[]> = { readonly [I in keyof TFields]?: unknown };
 
@@ -19,16 +19,16 @@ type Received<TMethod> = TMethod extends Method
   : never;
 
 export type SendHandlers = {
-  readonly [Name in keyof ServiceSends]?: (
-    fields: Received<ServiceSends[Name]>,
+  readonly [Name in keyof SystemSends]?: (
+    fields: Received<SystemSends[Name]>,
     from: Association,
   ) => void;
 };
 
 export type AskHandlers = {
-  readonly [Name in keyof ServiceAsks]?: (
-    fields: Received<ServiceAsks[Name]>,
-    replyTo: ReplyTo<ReturnType<ServiceAsks[Name]>>,
+  readonly [Name in keyof SystemAsks]?: (
+    fields: Received<SystemAsks[Name]>,
+    replyTo: ReplyTo<ReturnType<SystemAsks[Name]>>,
     from: Association,
   ) => void;
 };
@@ -51,7 +51,7 @@ export interface PartHost extends AssociationHost {
  * A part of the system actor. It handles some of the messages, and is notified of nodes that come
  * and go.
  */
-export interface ServicePart {
+export interface SystemPart {
   readonly sends?: SendHandlers;
   readonly asks?: AskHandlers;
   /** Called when a run of a node becomes reachable, including this node itself. */
@@ -81,12 +81,12 @@ export abstract class NodePart<THost> {
 export type RefusalCheck = (name: unknown, from: Association) => string | null;
 
 export class SystemActor implements LocalActor {
-  readonly #parts: readonly ServicePart[];
+  readonly #parts: readonly SystemPart[];
   readonly #refusal: RefusalCheck;
   readonly #sends: ReadonlyMap<unknown, SendHandler>;
   readonly #asks: ReadonlyMap<unknown, AskHandler>;
 
-  constructor(parts: readonly ServicePart[], refusal: RefusalCheck = () => null) {
+  constructor(parts: readonly SystemPart[], refusal: RefusalCheck = () => null) {
     this.#parts = parts;
     this.#refusal = refusal;
     this.#sends = new Map(parts.flatMap(({ sends = {} }) => Object.entries<SendHandler>(sends)));

@@ -1,5 +1,5 @@
 import type { Outbox } from '../../node/session/outbox.ts';
-import { SERVICE, writeTally } from '../../wire/data.ts';
+import { SYSTEM_ACTOR, writeTally } from '../../wire/data.ts';
 
 /**
  * Counts the messages to actors in both directions, to detect those that a replaced link has lost
@@ -46,6 +46,6 @@ export class Tally {
     const writer = outbox.open(true);
     if (writer === null) return;
     writeTally(writer, this.sent);
-    outbox.close(SERVICE);
+    outbox.close(SYSTEM_ACTOR);
   }
 }

@@ -6,17 +6,17 @@
  * to all nodes.
  */
 import type { Timer } from '../../ports.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';
 import { NodePart, type PartHost } from '../association/system.ts';
-import type { ServiceAsk } from '../association/system-messages.ts';
+import type { SystemAsk } from '../association/system-messages.ts';
 import { pieceBytes } from '../names/entry.ts';
 
 /** The delay before retrying a message that found the outbox full, or got no reply. */
 const RETRY_MS = 100;
 /** A pseudo-number in `#changed` that requests the list of all endpoints. No endpoint has it. */
-const ALL = SERVICE;
+const ALL = SYSTEM_ACTOR;
 
 /**
  * What other nodes are sent about an endpoint (a message receiver that is not an actor): its type,
@@ -100,7 +100,7 @@ export class Announcements extends NodePart<Host> {
 
   async #sendChange(number: number): Promise<boolean> {
     try {
-      await this.#association.askService(this.#messageAbout(number));
+      await this.#association.askSystem(this.#messageAbout(number));
       return true;
     } catch {
       return false;
@@ -108,13 +108,13 @@ export class Announcements extends NodePart<Host> {
   }
 
   /** Builds the announcement. A large notice is sent ahead in chunks, except for the last one. */
-  #messageAbout(number: number): ServiceAsk {
+  #messageAbout(number: number): SystemAsk {
     if (number === ALL) return ['station.only', ...this.#announced.keys()];
     const announcement = this.#announced.get(number);
     if (announcement === undefined) return ['station.gone', number];
     const bytes = pieceBytes(this.node.limits.maxMessageBytes);
     const { at, last } = sendAhead(announcement.notice, bytes, (from, piece) =>
-      this.#association.sendToService(['station.piece', from, piece]),
+      this.#association.sendToSystem(['station.piece', from, piece]),
     );
     return ['station', number, announcement.kind, at, last];
   }

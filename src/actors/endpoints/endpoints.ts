@@ -19,7 +19,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import { isActorName } from '../names/entry.ts';
 import { type Announcement, Announcements } from './announcements.ts';
@@ -78,7 +78,7 @@ interface EndpointsHost extends Pick<PartHost, 'self' | 'ports' | 'table' | 'lim
   readonly isGuest: boolean;
 }
 
-export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
+export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
   readonly #handlers = new Map<number, EndpointHandler>();
   readonly #announced = new Map<number, Announcement>();
   /** The endpoints of all nodes, this one included, by association and number. */
@@ -223,7 +223,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   whenAnnounced(): Promise<void> {
     const options = { timeoutMs: KNOWN_WITHIN_MS };
     return this.#waitForNodes((association) =>
-      association.askService(['station.all'], options).catch(() => {}),
+      association.askSystem(['station.all'], options).catch(() => {}),
     );
   }
 

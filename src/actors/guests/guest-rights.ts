@@ -4,12 +4,12 @@
  */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import type { RefusalCheck } from '../association/system.ts';
-import type { ServiceAsks, ServiceSends } from '../association/system-messages.ts';
+import type { SystemAsks, SystemSends } from '../association/system-messages.ts';
 
 type Names = ReadonlySet<unknown>;
 
 /** Messages to the system actor of a node, and requests about entities. */
-type Name = keyof ServiceAsks | keyof ServiceSends | 'retry' | 'forget' | 'manage';
+type Name = keyof SystemAsks | keyof SystemSends | 'retry' | 'forget' | 'manage';
 
 function named(...names: readonly Name[]): Names {
   return new Set(names);

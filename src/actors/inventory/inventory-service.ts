@@ -12,7 +12,7 @@ import {
   type AskHandlers,
   NodePart,
   type PartHost,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import { readFilter } from './answers.ts';
 
@@ -21,7 +21,7 @@ interface InventoryHost extends Pick<PartHost, 'ports' | 'self'> {
   readonly inventory: Inventory | null;
 }
 
-export class InventoryService extends NodePart<InventoryHost> implements ServicePart {
+export class InventoryService extends NodePart<InventoryHost> implements SystemPart {
   readonly asks = {
     inventory: (_, replyTo) => {
       const { inventory } = this.node;

@@ -9,9 +9,9 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
-import type { ServiceSend } from '../association/system-messages.ts';
+import type { SystemSend } from '../association/system-messages.ts';
 
 interface IncomingMonitor {
   readonly association: Association;
@@ -43,7 +43,7 @@ type MonitorMessage =
   | readonly [name: 'restarting', token: number]
   | readonly [name: 'down', token: number, reason: EndReason | 'no_actor'];
 
-export class IncomingMonitors extends NodePart<Host> implements ServicePart {
+export class IncomingMonitors extends NodePart<Host> implements SystemPart {
   readonly #byAssociation = new Map<Association, Map<number, IncomingMonitor>>();
   readonly #byActor = new Map<number, Set<IncomingMonitor>>();
   /** The ends recently reported to each node, kept in case a replaced link has lost the reports. */
@@ -110,10 +110,10 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
    */
   #send(association: Association, message: MonitorMessage, detail: unknown): void {
     const { retryQueue } = this.node;
-    if (detail === undefined) return retryQueue.sendToService(association, message);
+    if (detail === undefined) return retryQueue.sendToSystem(association, message);
     const isOutput = message[2] === 'normal';
-    const fallback: ServiceSend = isOutput ? message : [...message, new ThrownText(detail)];
-    retryQueue.sendToService(association, [...message, detail], fallback);
+    const fallback: SystemSend = isOutput ? message : [...message, new ThrownText(detail)];
+    retryQueue.sendToSystem(association, [...message, detail], fallback);
   }
 
   #isFull(association: Association): boolean {
@@ -155,7 +155,7 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
       return this.#send(association, ['down', token, reason], error);
     }
     if (ofNode.size >= limits.maxMonitors)
-      return retryQueue.sendToService(association, ['down', token, 'full']);
+      return retryQueue.sendToSystem(association, ['down', token, 'full']);
     this.#byAssociation.set(association, ofNode.set(token, monitor));
     const ofActor = this.#byActor.get(actor) ?? new Set();
     this.#byActor.set(actor, ofActor.add(monitor));

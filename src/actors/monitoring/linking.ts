@@ -8,7 +8,7 @@ import {
 import type { AskOptions, Association } from '../association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../association/deadlines.ts';
 import type { PartHost } from '../association/system.ts';
-import type { LinkOutcome, ServiceAsk } from '../association/system-messages.ts';
+import type { LinkOutcome, SystemAsk } from '../association/system-messages.ts';
 import type { Ref, RefHost } from '../refs/ref.ts';
 
 interface LinkingHost extends RefHost {
@@ -33,7 +33,7 @@ export async function link(host: LinkingHost, a: Ref, b: Ref, options?: AskOptio
   if (outcome === 'done') return;
   // Undo the link, since it may exist or still be made despite the failure.
   const back = routeTo(host, a, b);
-  retryQueue.sendToService(back.association, ['unlink', ...back.pair]);
+  retryQueue.sendToSystem(back.association, ['unlink', ...back.pair]);
   throw new ActorLinkError(a.id, b.id, outcome, { cause });
 }
 
@@ -69,11 +69,11 @@ export interface LinkAnswer {
 /** Never rejects. */
 export async function askAboutLink(
   association: Association,
-  message: ServiceAsk,
+  message: SystemAsk,
   options?: AskOptions,
 ): Promise<LinkAnswer> {
   try {
-    return { outcome: outcomeOf(await association.askService(message, options)) };
+    return { outcome: outcomeOf(await association.askSystem(message, options)) };
   } catch (cause) {
     if (cause instanceof OverloadedError) return { outcome: 'overloaded', cause };
     return { outcome: cause instanceof AskError ? outcomeOf(cause.reason) : 'failed', cause };

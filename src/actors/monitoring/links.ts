@@ -12,7 +12,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import type { LinkOutcome } from '../association/system-messages.ts';
 import { Ref } from '../refs/ref.ts';
@@ -41,7 +41,7 @@ interface Link {
   fault: ActorLinkReason | null;
 }
 
-export class Links extends NodePart<LinkHost> implements ServicePart {
+export class Links extends NodePart<LinkHost> implements SystemPart {
   /** By the number of the local actor, then by the linked actor. */
   readonly #links = new Map<number, Map<string, Link>>();
 
@@ -140,7 +140,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     const association = this.node.openAssociation(other);
     const self = this.node.refTo(number);
     if (association)
-      this.node.retryQueue.sendToService(association, ['unlinked', other.number, self]);
+      this.node.retryQueue.sendToSystem(association, ['unlinked', other.number, self]);
   }
 
   #hasQueued(other: Ref): boolean {

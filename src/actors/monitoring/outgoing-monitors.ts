@@ -7,7 +7,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import { type MonitorHandler, readDownReason } from './down.ts';
 
@@ -20,7 +20,7 @@ interface OutgoingMonitor {
 
 type Host = Pick<PartHost, 'self' | 'ports' | 'limits' | 'retryQueue'>;
 
-export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
+export class OutgoingMonitors extends NodePart<Host> implements SystemPart {
   readonly #monitors = new Map<Association, Map<number, OutgoingMonitor>>();
   /** Monitors by requester. The limit applies to each, so no node can use up another's share. */
   readonly #sizes = new Map<NodeId, number>();
@@ -72,14 +72,14 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
       throw new ActorLimitError(self.id, 'maxMonitors');
     this.#lastToken += 1;
     const token = this.#lastToken;
-    association.sendToService(['watch', token, actor]);
+    association.sendToSystem(['watch', token, actor]);
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
     this.#monitors.set(association, monitors.set(token, { actor, handler, requester }));
     this.#count(requester, 1);
     return () => {
       if (!monitors.delete(token) || association.isClosed) return;
       this.#count(requester, -1);
-      retryQueue.sendToService(association, ['unwatch', token]);
+      retryQueue.sendToSystem(association, ['unwatch', token]);
     };
   }
 
@@ -91,10 +91,10 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   resync(association: Association): void {
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
     const { retryQueue } = this.node;
-    retryQueue.sendToService(association, ['watches.anew', this.#lastToken]);
+    retryQueue.sendToSystem(association, ['watches.anew', this.#lastToken]);
     for (const [token, { actor }] of monitors)
-      retryQueue.sendToService(association, ['watch', token, actor]);
-    retryQueue.sendToService(association, ['watches.end', monitors.size]);
+      retryQueue.sendToSystem(association, ['watch', token, actor]);
+    retryQueue.sendToSystem(association, ['watches.end', monitors.size]);
   }
 
   needs(association: Association): boolean {

@@ -8,7 +8,7 @@ import { MOVES } from '../../limits/moves.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/system.ts';
+import { NodePart, type PartHost, type SystemPart } from '../association/system.ts';
 
 interface AbsenceHost extends Pick<PartHost, 'ports'> {
   readonly host: Pick<DataPlaneHost, 'redials'>;
@@ -29,7 +29,7 @@ interface Absence {
   hasFailed: boolean;
 }
 
-export class Absences extends NodePart<AbsenceHost> implements ServicePart {
+export class Absences extends NodePart<AbsenceHost> implements SystemPart {
   readonly #absences = new Map<NodeId, Absence>();
 
   lost({ nodeId, isGuest }: Association): void {
@@ -79,7 +79,7 @@ export class Absences extends NodePart<AbsenceHost> implements ServicePart {
   #awaitAnnouncements(association: Association, absence: Absence): void {
     const { nodeId } = association;
     absence.isBack = true;
-    association.callService(['station.all'], MOVES.holdMs, () => {
+    association.callSystem(['station.all'], MOVES.holdMs, () => {
       if (this.#absences.get(nodeId) === absence) this.#end(nodeId);
     });
   }

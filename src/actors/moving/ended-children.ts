@@ -41,8 +41,7 @@ function describe(actor: AnyActorRef): Ended {
 
 /**
  * Encodes each child separately, so that if one cannot be encoded, only the references to that
- * child are lost. The result is one byte array, and so counts as a single value of the state. That
- * matters because a node of release 0.6.0 reads at most 65,000 values.
+ * child are lost. The result is one byte array, and so counts as a single value of the state.
  */
 export function writeEnded(
   references: ReferenceWriter,

@@ -47,11 +47,6 @@ export function actorAt(root: AnyActorRef, path: Path): AnyActorRef | undefined 
 
 /** Replaces each reference to one of the machine's actors by a marker with its path. */
 export class ReferenceWriter {
-  /**
-   * Whether a marker was written where XState itself writes none. A node of release 0.5.0 would not
-   * turn such a marker back into a reference.
-   */
-  hasAddedMarkers = false;
   /** The id of a referenced actor that does not move with the machine, if there is one. */
   strayId: unknown;
   /** The referenced children that have ended, each with the number in its markers. */
@@ -79,10 +74,7 @@ export class ReferenceWriter {
     const isMarker = isActorMarker(stored);
     const actor = isMarker ? live : stored;
     const path = this.#paths.get(actor);
-    if (path) {
-      this.hasAddedMarkers ||= !isMarker;
-      return { ...actorMarker(fieldsOf(stored).id), path };
-    }
+    if (path) return { ...actorMarker(fieldsOf(stored).id), path };
     if (this.#keepsEnded && isTarget(actor) && this.#isEndedChild(actor)) {
       if (!this.ended.has(actor)) this.ended.set(actor, this.ended.size);
       return { ...actorMarker(actor.id), ended: this.ended.get(actor) };

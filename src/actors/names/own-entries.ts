@@ -1,7 +1,7 @@
 import type { Association } from '../association/association.ts';
 import { pauseBefore } from '../association/planned.ts';
 import { NodePart, type PartHost } from '../association/system.ts';
-import type { ServiceSend } from '../association/system-messages.ts';
+import type { SystemSend } from '../association/system-messages.ts';
 import { type Change, chunksOf, keyOf, type NameEntry, pieceBytes, writeChange } from './entry.ts';
 import type { Owner, Registry } from './registry.ts';
 
@@ -130,7 +130,7 @@ interface Unsent {
 
 /** Tracks and sends the entry changes that one peer has not received yet. */
 export class DirectorySync {
-  readonly #association: Pick<Association, 'sendToService'>;
+  readonly #association: Pick<Association, 'sendToSystem'>;
   readonly #chunkBytes: number;
   /**
    * Unsent additions and removals. An entry that was added and removed before being sent is in
@@ -143,7 +143,7 @@ export class DirectorySync {
   /** Messages sent in the current resync. */
   #pieces = 0;
 
-  constructor(association: Pick<Association, 'sendToService'>, maxMessageBytes: number) {
+  constructor(association: Pick<Association, 'sendToSystem'>, maxMessageBytes: number) {
     this.#association = association;
     this.#chunkBytes = pieceBytes(maxMessageBytes);
   }
@@ -187,9 +187,9 @@ export class DirectorySync {
     return true;
   }
 
-  #send(message: ServiceSend): boolean {
+  #send(message: SystemSend): boolean {
     try {
-      this.#association.sendToService(message);
+      this.#association.sendToSystem(message);
       return true;
     } catch {
       // The peer's send queue is full, or an application message is being encoded right now.

@@ -174,12 +174,8 @@ export class GroupTable {
    * Creates a group. Round-robin starts at random, or all nodes would begin with the same member.
    */
   #create(group: string): Members {
-    const isOfService = parseServiceGroup(group) !== null;
-    if (isOfService) this.servicesVersion += 1;
-    // The large factor always gives an odd number. Plain groups keep it, so that a seeded
-    // simulation chooses the same members as in earlier releases.
-    const turns = isOfService ? 2 ** 30 : Number.MAX_SAFE_INTEGER;
-    const turn = Math.floor(this.#random() * turns);
+    if (parseServiceGroup(group) !== null) this.servicesVersion += 1;
+    const turn = Math.floor(this.#random() * 2 ** 30);
     const members: Members = { byId: new Map(), sorted: null, turn };
     this.#groups.set(group, members);
     return members;

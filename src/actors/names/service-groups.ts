@@ -1,6 +1,6 @@
 /**
  * The groups behind services. A replica is one actor, which joins the group of its service and the
- * group of each of its methods. Nodes of earlier releases store and relay these like any group. The
+ * group of each of its methods. The
  * names are exchanged between nodes, so their form must never change.
  */
 import type { Ref } from '../refs/ref.ts';

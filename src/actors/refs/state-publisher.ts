@@ -13,7 +13,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 
 /** The delay before retrying a message that found the outbox full, which can last for seconds. */
@@ -47,7 +47,7 @@ interface StatePublisherHost extends Pick<PartHost, 'table' | 'ports' | 'limits'
   readonly exposedActors: { writeState(write: () => void): void };
 }
 
-export class StatePublisher extends NodePart<StatePublisherHost> implements ServicePart {
+export class StatePublisher extends NodePart<StatePublisherHost> implements SystemPart {
   /** Running actors, by number. */
   readonly #observedActors = new Map<number, ObservedActor>();
   /** The observers by node, and by the token that each has chosen. */
@@ -213,7 +213,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     try {
       const { association, token } = observer;
       this.node.exposedActors.writeState(() =>
-        association.sendToService(['observed', token, present.state]),
+        association.sendToSystem(['observed', token, present.state]),
       );
       observer.isReady = false;
       observer.isDue = false;
@@ -229,10 +229,10 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     const { association, token, observed } = observer;
     if (!observed.observers.has(observer)) return;
     try {
-      association.sendToService(['observed.end', token, reason, error]);
+      association.sendToSystem(['observed.end', token, reason, error]);
     } catch (problem) {
       if (problem instanceof OverloadedError) throw problem;
-      association.sendToService(['observed.end', token, reason, new ThrownText(error)]);
+      association.sendToSystem(['observed.end', token, reason, new ThrownText(error)]);
     }
     this.#drop(observer);
   }

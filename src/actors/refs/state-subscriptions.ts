@@ -1,12 +1,12 @@
 /** Subscriptions of this node to the states of actors on any node. */
 import { AskError } from '../../errors/actors.ts';
 import type { Clock } from '../../ports.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { type Pause, pauseBefore } from '../association/planned.ts';
 import { isSent, RetryQueue } from '../association/retry-queue.ts';
-import type { SendHandlers, ServicePart } from '../association/system.ts';
-import type { ServiceAsk } from '../association/system-messages.ts';
+import type { SendHandlers, SystemPart } from '../association/system.ts';
+import type { SystemAsk } from '../association/system-messages.ts';
 import { FailurePacer } from './failure-pacer.ts';
 import { withMatchesIfLogic } from './matches.ts';
 import type { Sink } from './observe.ts';
@@ -27,7 +27,7 @@ interface StateSubscription {
   isGranted: boolean;
 }
 
-export class StateSubscriptions implements ServicePart {
+export class StateSubscriptions implements SystemPart {
   readonly #isLeaving: () => boolean;
   readonly #subscriptions = new Map<unknown, StateSubscription>();
   #lastToken = 0;
@@ -64,7 +64,7 @@ export class StateSubscriptions implements ServicePart {
     });
     return () => {
       if (this.#subscriptions.delete(token))
-        this.#retryQueue.sendToService(association, ['observe.end', token]);
+        this.#retryQueue.sendToSystem(association, ['observe.end', token]);
     };
   }
 
@@ -156,7 +156,7 @@ export class StateSubscriptions implements ServicePart {
    * from the wrong node. If the outbox is full, the next state triggers another attempt.
    */
   #refuseUnknown(token: number, from: Association): void {
-    isSent(from, SERVICE, ['observe.end', token]);
+    isSent(from, SYSTEM_ACTOR, ['observe.end', token]);
   }
 
   /**
@@ -166,7 +166,10 @@ export class StateSubscriptions implements ServicePart {
     const { association, token, sink } = subscription;
     if (!this.#subscriptions.has(token)) return;
     const more = ['observe.more', token] as const;
-    if (isSent(association, SERVICE, sink.has === undefined ? more : [...more, sink.has]) !== false)
+    if (
+      isSent(association, SYSTEM_ACTOR, sink.has === undefined ? more : [...more, sink.has]) !==
+      false
+    )
       return;
     this.#unrequested.add(subscription);
     this.#retry.plan();
@@ -190,11 +193,11 @@ export class StateSubscriptions implements ServicePart {
 export async function askAboutActor(
   association: Association,
   number: number,
-  message: ServiceAsk,
+  message: SystemAsk,
   options?: AskOptions,
 ): Promise<unknown> {
   try {
-    return await association.askService(message, options);
+    return await association.askSystem(message, options);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     throw association.failure(error.reason, error.delivered, number, error.cause);

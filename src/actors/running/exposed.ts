@@ -7,15 +7,15 @@ import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
 import type { ActorHost } from '../association/actor-table.ts';
 import { pauseBefore } from '../association/planned.ts';
-import { NodePart, type ServicePart } from '../association/system.ts';
+import { NodePart, type SystemPart } from '../association/system.ts';
 import { hasMethods } from '../refs/behavior.ts';
 import { LogicActor } from './logic-actor.ts';
-import type { ActorServices } from './spawn-service.ts';
+import type { SpawnHost } from './spawn-service.ts';
 
 /** The time between two checks of unstarted actors, since XState does not report their stop. */
 const UNSTARTED_CHECK_MS = 500;
 
-export class ExposedActors extends NodePart<ActorServices> implements ServicePart {
+export class ExposedActors extends NodePart<SpawnHost> implements SystemPart {
   readonly #exposed = new Map<AnyActorRef, ExposedActor>();
   readonly #unstarted = new Set<AnyActorRef>();
   readonly #pause = pauseBefore(

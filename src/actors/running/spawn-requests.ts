@@ -7,7 +7,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 
@@ -33,7 +33,7 @@ interface SpawnRequestsHost extends Pick<PartHost, 'retryQueue'> {
   readonly refHost: RefHost;
 }
 
-export class SpawnRequests extends NodePart<SpawnRequestsHost> implements ServicePart {
+export class SpawnRequests extends NodePart<SpawnRequestsHost> implements SystemPart {
   /** The requests to the latest run of each node. */
   readonly #byNode = new Map<NodeId, NodeRequests>();
   #lastToken = 0;
@@ -57,13 +57,13 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
     const { refHost, retryQueue } = this.node;
     const { nodeId, uid } = association;
     try {
-      const answer = await association.askService(['spawn', token, name, input, id], options);
+      const answer = await association.askSystem(['spawn', token, name, input, id], options);
       const [outcome, detail]: readonly unknown[] = Array.isArray(answer) ? answer : [];
       if (outcome === 'unknown_behavior' || outcome === 'full')
         throw new SpawnError(nodeId, name, outcome);
       if (outcome !== 'started' || !isActorNumber(detail))
         throw new SpawnError(nodeId, name, 'failed', { cause: detail });
-      retryQueue.sendToService(association, ['keep', token]);
+      retryQueue.sendToSystem(association, ['keep', token]);
       return new Ref(refHost, nodeId, uid, detail);
     } catch (error) {
       if (error instanceof NotSerializableError) {
@@ -74,7 +74,7 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
       if (!(error instanceof AskError)) throw error;
       // The actor may have started, or may still start.
       if (requests?.open.has(token)) requests.dropped.add(token);
-      retryQueue.sendToService(association, ['drop', token]);
+      retryQueue.sendToSystem(association, ['drop', token]);
       const reason = isSpawnReason(error.reason) ? error.reason : 'failed';
       throw new SpawnError(nodeId, name, reason, { cause: error.cause ?? error });
     } finally {
@@ -89,8 +89,8 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
 
   resync(association: Association): void {
     const { open, dropped } = this.#requestsTo(association) ?? { open: [], dropped: [] };
-    for (const token of dropped) this.node.retryQueue.sendToService(association, ['drop', token]);
-    this.node.retryQueue.sendToService(association, ['keepOthers', this.#lastToken, ...open]);
+    for (const token of dropped) this.node.retryQueue.sendToSystem(association, ['drop', token]);
+    this.node.retryQueue.sendToSystem(association, ['keepOthers', this.#lastToken, ...open]);
   }
 
   /** Keeps the cancelled requests: the peer may not have noticed the loss, and may still spawn. */

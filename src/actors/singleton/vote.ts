@@ -42,7 +42,7 @@ export async function vote(
   const ask = async (voter: Association): Promise<Verdict> => {
     const verdict = await verdictOf(node, name, voter).catch(() => null);
     // A missing answer is an objection only if the voter is a candidate. Any other node may
-    // abstain, because it runs an older release or is frozen.
+    // abstain, for example because it is frozen.
     return (
       verdict ??
       (candidates.includes(voter.nodeId) ? { objection: `${voter.nodeId} does not answer` } : {})
@@ -65,7 +65,7 @@ async function verdictOf(
   for (let timeoutMs = TIMEOUT_MS; timeoutMs > 0; timeoutMs = deadline - clock.now()) {
     const { claimants, holder, state } = v.parse(
       BALLOT,
-      await voter.askService(['singleton.vote', name], { timeoutMs }),
+      await voter.askSystem(['singleton.vote', name], { timeoutMs }),
     );
     const rival = holder ?? claimants.find((nodeId) => nodeId !== self.id);
     if (rival !== undefined) return { objection: `${voter.nodeId} sees it on ${rival}` };

@@ -12,7 +12,7 @@
  */
 import { TOPICS } from '../../limits/topics.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { Association } from '../association/association.ts';
 import { oncePerTurn, pauseBefore } from '../association/planned.ts';
 import { isSent } from '../association/retry-queue.ts';
@@ -20,7 +20,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import type { TopicSubscribers } from './subscribers.ts';
 
@@ -40,7 +40,7 @@ interface Cursor {
 /** The length of a uid, with room for later releases. It bounds what a peer can make us store. */
 const MAX_UID_LENGTH = 64;
 
-export class LostPublishers extends NodePart<NoticeHost> implements ServicePart {
+export class LostPublishers extends NodePart<NoticeHost> implements SystemPart {
   readonly #peers = new Map<Association, Cursor>();
   readonly #connectedUids = new Set<string>();
   /** The latest notices. They are kept, because an outbox may be full or a link may lose them. */
@@ -136,7 +136,8 @@ export class LostPublishers extends NodePart<NoticeHost> implements ServicePart 
       // One notice without a uid replaces all that were dropped while the outbox was full.
       const [uid, count] = this.#notices[cursor.next - this.#oldest] ?? [null, 0];
       const isNeeded = uid === null || !this.node.host.hasMet?.(to, uid);
-      if (isNeeded && !isSent(to, SERVICE, ['topic.lost', uid, count])) return this.#retry.plan();
+      if (isNeeded && !isSent(to, SYSTEM_ACTOR, ['topic.lost', uid, count]))
+        return this.#retry.plan();
       cursor.next = Math.max(cursor.next + 1, this.#oldest);
     }
   }

@@ -8,7 +8,7 @@ import {
   NodePart,
   type PartHost,
   type SendHandlers,
-  type ServicePart,
+  type SystemPart,
 } from '../association/system.ts';
 import type { LostPublishers } from './lost-publishers.ts';
 import type { TopicSubscribers } from './subscribers.ts';
@@ -25,7 +25,7 @@ interface Counts {
   final: number | null;
 }
 
-export class TopicReceiver extends NodePart<ReceiverHost> implements ServicePart {
+export class TopicReceiver extends NodePart<ReceiverHost> implements SystemPart {
   readonly #publishers = new Map<Association, Counts>();
   /**
    * The last `maxNodes` nodes that were lost without a goodbye. Such a node may have kept

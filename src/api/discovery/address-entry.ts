@@ -1,7 +1,7 @@
 /**
  * Publishes an additional address of a node: its IPv6 address, because the nodes may share only
  * IPv6, or its mailbox for links through the store. The address is a separate entry in the store.
- * Its `id` is not a valid node id, so older releases skip it.
+ * Its `id` is not a valid node id, so it is never taken for a node.
  */
 import { LISTING } from '../../limits.ts';
 import { formatAddress, readAddress } from '../../membership/address.ts';

@@ -1,7 +1,7 @@
 /** Finds the node that an argument names, and sends it service requests such as `diagnose`. */
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions } from '../../actors/association/association.ts';
-import type { ServiceAsk } from '../../actors/association/system-messages.ts';
+import type { SystemAsk } from '../../actors/association/system-messages.ts';
 import type { LocalCluster } from '../../api/cluster.ts';
 import { AskError } from '../../errors/actors.ts';
 import { ClusterError } from '../../errors.ts';
@@ -37,14 +37,14 @@ export function findNode(guest: LocalCluster, text: string): NodeId {
 export async function askNode(
   guest: LocalCluster,
   id: NodeId,
-  message: ServiceAsk,
+  message: SystemAsk,
   options: AskOptions,
 ): Promise<unknown> {
   const association = ActorsOwner.internals(guest.actors)?.actors.node.association(id);
   if (!association)
     throw new NotFoundError(`${id} cannot be reached`, 'Run `chartmesh doctor` for the reason.');
   try {
-    return await association.askService(message, options);
+    return await association.askSystem(message, options);
   } catch (error) {
     if (!(error instanceof AskError) || error.reason !== 'not_allowed') throw error;
     throw new NotAllowedError(`${id} does not allow this to guests`);

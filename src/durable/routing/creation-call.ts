@@ -3,7 +3,7 @@
  * is a class without closures, to make it cheap to allocate: an application may make 100,000 calls
  * in one loop, which blocks the node until the loop ends.
  */
-import { copyOfMessage } from '../../codec/message-copy.ts';
+import { copyOfMessage } from '../../codec/copy.ts';
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import type { BurstDeadline } from './burst-deadline.ts';

@@ -6,7 +6,7 @@
 
 import type { Slab } from '../../codec/slabs.ts';
 import { FIXED } from '../../limits.ts';
-import { SERVICE } from '../../wire/data.ts';
+import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
 import { Fifo } from './fifo.ts';
@@ -71,8 +71,8 @@ export class Backlog {
   /** Whether a message to this target would overtake an earlier one to the same actor. */
   isAhead(target: number | null): boolean {
     if (target === null || this.#large.length === 0) return false;
-    // Service messages keep their order with the messages to all actors.
-    return target === SERVICE || this.#targets.has(target) || this.#targets.has(SERVICE);
+    // System messages keep their order with the messages to all actors.
+    return target === SYSTEM_ACTOR || this.#targets.has(target) || this.#targets.has(SYSTEM_ACTOR);
   }
 
   putRecord(padded: Buffer, oneWayMessages: number, slab: Slab | null): void {

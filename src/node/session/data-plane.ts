@@ -116,7 +116,7 @@ export interface DataPlaneHost {
     | 'threw'
   >;
   /** Reports a warning as an event, and as a warning of the process. */
-  readonly warn?: (warnings: readonly { code: string; message: string }[]) => void;
+  readonly warn: (warnings: readonly { code: string; message: string }[]) => void;
   /** Sends overdue heartbeats. Call it between pieces of work that keep timers from firing. */
   readonly keepAlive?: (() => void) | undefined;
   /** Whether the node is about to stop. */

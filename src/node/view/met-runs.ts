@@ -39,7 +39,7 @@ export class MetRuns extends Part<Parts> {
     this.#uidsByPeer.set(session, this.#currentMesh().liveUids);
   }
 
-  /** False if it is unknown, as for a new link or a peer of release 1.0.0 or earlier. */
+  /** False if it is unknown, as for a new link. */
   hasMet(peer: { readonly nodeId: NodeId; readonly uid: string }, uid: string): boolean {
     const session = this.parts.sessions.with(peer.nodeId);
     return session?.peerUid === peer.uid && this.#uidsByPeer.get(session)?.has(uid) === true;

@@ -2,7 +2,7 @@
 
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { AskOptions, Association } from '../../actors/association/association.ts';
-import type { ServiceAsk } from '../../actors/association/system-messages.ts';
+import type { SystemAsk } from '../../actors/association/system-messages.ts';
 import {
   readChart,
   readCounts,
@@ -122,7 +122,7 @@ export class InventoryReader {
   async #countsOf(node: Association, options?: AskOptions): Promise<NodeCounts> {
     const { nodeId } = node;
     try {
-      const [now, machines] = readCounts(await node.askService(['inventory'], options));
+      const [now, machines] = readCounts(await node.askSystem(['inventory'], options));
       const offset = this.#times.offsetOf(nodeId, now);
       return { node: nodeId, machines: machines.map((counts) => countsLater(counts, offset)) };
     } catch (error) {
@@ -135,7 +135,7 @@ export class InventoryReader {
    * store.
    */
   async stored(total: MachineTotal, options?: AskOptions, withQueue = true): Promise<StoredTotals> {
-    const request: ServiceAsk = ['inventory.totals', total.machine, withQueue];
+    const request: SystemAsk = ['inventory.totals', total.machine, withQueue];
     const queue = this.#countQueues.get(storeOf(total)) ?? new CountQueue();
     this.#countQueues.set(storeOf(total), queue);
     const answered = await queue.run(() => this.#first(request, total.nodes, options));
@@ -155,7 +155,7 @@ export class InventoryReader {
     for (const node of await this.#reach.nodes(nodes)) {
       const known = this.#charts.get(chart);
       if (known) return known;
-      const answer = await node.askService(['inventory.chart', machine], options).catch(() => {});
+      const answer = await node.askSystem(['inventory.chart', machine], options).catch(() => {});
       const found = readChart(answer);
       if (found) this.#charts.set(found.hash, found);
     }
@@ -173,7 +173,7 @@ export class InventoryReader {
   ): Promise<InstancePage> {
     const cursors = readCursors(after);
     const most = Math.min(limit ?? MAX_ROWS, MAX_ROWS);
-    const requestFrom = (cursor: string | null): ServiceAsk => {
+    const requestFrom = (cursor: string | null): SystemAsk => {
       const only = { state: state ?? null, text: text ?? null, olderThanMs: olderThanMs ?? 0 };
       const page = { after: cursor, limit: most };
       return ['inventory.list', machine, { ...only, isHalted: isHalted ?? false, ...page }];
@@ -204,7 +204,7 @@ export class InventoryReader {
       // The node has no further instances.
       if (cursors && !cursors.has(nodeId)) return [];
       const request = requestFrom(cursors?.get(nodeId) ?? null);
-      const answer = await node.askService(request, options).catch(() => null);
+      const answer = await node.askSystem(request, options).catch(() => null);
       return answer === null ? [] : [read(nodeId, nodeId, answer)];
     });
     return onePage((await Promise.all(pages)).flat(), cursors, most);
@@ -217,7 +217,7 @@ export class InventoryReader {
     typed: string,
     options?: AskOptions,
   ): Promise<InstancePage> {
-    const request: ServiceAsk = ['inventory.where', machine, field, typed];
+    const request: SystemAsk = ['inventory.where', machine, field, typed];
     const { nodeId, answer } = await this.#first(request, undefined, options);
     const [now, { rows, next }] = readRows(answer);
     const offset = this.#times.offsetOf(nodeId, now);
@@ -227,7 +227,7 @@ export class InventoryReader {
   /** The last events of all nodes, the newest first. */
   async news(options?: AskOptions): Promise<readonly ClusterNews[]> {
     const all = (await this.#reach.nodes()).map(async (node) => {
-      const asked = node.askService(['news'], options);
+      const asked = node.askSystem(['news'], options);
       const [now, items] = await asked.then(readNews).catch(() => [0, []] as const);
       const offset = this.#times.offsetOf(node.nodeId, now);
       return items.map((item) => ({ ...item, node: node.nodeId, at: item.at + offset }));
@@ -238,7 +238,7 @@ export class InventoryReader {
   /** The reports of the nodes that answer. */
   async examined(options?: AskOptions): Promise<readonly Examined[]> {
     const all = (await this.#reach.nodes()).map((node) =>
-      examine(node.nodeId, this.#clock, () => node.askService(['diagnose'], options)).catch(
+      examine(node.nodeId, this.#clock, () => node.askSystem(['diagnose'], options)).catch(
         () => null,
       ),
     );
@@ -250,7 +250,7 @@ export class InventoryReader {
     const all = (await this.#reach.nodes()).map(async (node) => {
       const known = this.#secretNames.get(node);
       if (known) return known;
-      const answer = await node.askService(['diagnose'], options).catch(() => null);
+      const answer = await node.askSystem(['diagnose'], options).catch(() => null);
       if (answer === null) return null;
       const names = [fieldsOf(answer).secretNames ?? []].flat();
       this.#secretNames.set(node, names);
@@ -289,9 +289,7 @@ export class InventoryReader {
     const requests = near.flatMap((node) => asked.map((machine) => ({ node, machine })));
     const found = requests.map(async ({ node, machine: one }) => {
       try {
-        const [now, views] = readViews(
-          await node.askService(['inventory.show', one, key], options),
-        );
+        const [now, views] = readViews(await node.askSystem(['inventory.show', one, key], options));
         const offset = this.#times.offsetOf(node.nodeId, now);
         return views.map(([machine, view]) => ({ ...viewLater(view, offset), machine }));
       } catch {
@@ -305,11 +303,11 @@ export class InventoryReader {
   }
 
   /** Asks the nodes one after the other, and returns the first answer. */
-  async #first(request: ServiceAsk, only?: readonly NodeId[], options?: AskOptions) {
+  async #first(request: SystemAsk, only?: readonly NodeId[], options?: AskOptions) {
     let problem: unknown = new Error('no node is connected');
     for (const node of await this.#reach.nodes(only)) {
       try {
-        return { nodeId: node.nodeId, answer: await node.askService(request, options) };
+        return { nodeId: node.nodeId, answer: await node.askSystem(request, options) };
       } catch (error) {
         problem = error;
       }

@@ -21,7 +21,7 @@ export interface RequestFrame {
   readonly ttlMs: number;
   /** Time for which the requester waits; 0 for a notify. */
   readonly timeoutMs: number;
-  /** Undefined for most requests, and for those from or to older releases. */
+  /** Undefined for most requests. */
   readonly extras?: FrameExtras | undefined;
 }
 

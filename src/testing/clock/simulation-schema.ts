@@ -26,6 +26,7 @@ export function options<E extends v.ObjectEntries>(entries: E, rule = 'must be a
   return v.strictObject(entries, ({ expected, input }) => {
     if (expected === 'Object') return rule;
     if (expected !== 'never') return 'is required';
+    if (input === 'onLife') return 'is unknown; use onStart';
     return `is unknown; ${adviceFor(String(input), names)}`;
   });
 }
@@ -137,7 +138,7 @@ const nodeList = v.pipe(
   v.maxLength(MAX_NODES, `must contain at most ${MAX_NODES} nodes`),
 );
 
-const simulationOptions = options({
+export const OPTIONS = options({
   seed: v.optional(finite),
   nodes: v.optional(v.lazy((value) => (Array.isArray(value) ? nodeList : nodeCount))),
   config,
@@ -145,19 +146,10 @@ const simulationOptions = options({
   store: v.optional(STORE_CONDITIONS),
   hosts: v.optional(v.record(v.string(), ADDRESSES, 'must be an object')),
   onStart: callback,
-  onLife: callback,
   ports: callback,
   maxTraceLines: v.optional(count(Number.MAX_SAFE_INTEGER)),
   maxEventsPerMoment: v.optional(count(Number.MAX_SAFE_INTEGER)),
 });
-
-export const OPTIONS = v.pipe(
-  simulationOptions,
-  v.check(
-    ({ onStart, onLife }) => onStart === undefined || onLife === undefined,
-    'must not have both onStart and onLife, which are two names for one callback',
-  ),
-);
 
 export const START = options({
   address: v.optional(OWN_ADDRESS),

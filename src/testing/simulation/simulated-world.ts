@@ -304,9 +304,7 @@ export class SimulatedWorld {
     machine.cluster.events$.subscribe(() => {
       this.hasMoved = true;
     });
-    const name = options.onLife ? 'onLife' : 'onStart';
-    const callback = options[name];
-    this.#guard(`${name} of ${machine.name}`, () => callback?.(machine));
+    this.#guard(`onStart of ${machine.name}`, () => options.onStart?.(machine));
   }
 
   #do(names: NodeNames, what: string, how: (machine: SimulatedMachine) => void): void {

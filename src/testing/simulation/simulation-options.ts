@@ -49,8 +49,6 @@ export interface SimulationOptions {
   readonly hosts?: Readonly<Record<string, readonly string[]>>;
   /** Called before each new process starts its node. Attach your code to `node.cluster` here. */
   readonly onStart?: (node: SimulatedNode) => void;
-  /** Another name for `onStart`. Passing both is an error. */
-  readonly onLife?: (node: SimulatedNode) => void;
   /**
    * Replaces dependencies of a new process, such as its clock. `defaults` contains the dependencies
    * that would otherwise be used.

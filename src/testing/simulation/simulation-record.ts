@@ -106,8 +106,7 @@ export class SimulationRecord {
   }
 
   #noteEvent(name: string, event: ClusterEvent): void {
-    // Release 1.0.0 has no field `isEncrypted`, and a user's test may pin the hash of its trace.
-    this.note(name, JSON.stringify({ ...event, error: undefined, isEncrypted: undefined }));
+    this.note(name, JSON.stringify({ ...event, error: undefined }));
     if (event.type !== 'observer.failed') return;
     this.#keepFailure(`a callback of ${name} (${event.observer})`, event.error);
   }

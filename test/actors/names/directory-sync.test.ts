@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { ServiceSend } from '../../../src/actors/association/system-messages.ts';
+import type { SystemSend } from '../../../src/actors/association/system-messages.ts';
 import { keyOf, type NameEntry, readChange } from '../../../src/actors/names/entry.ts';
 import { DirectorySync } from '../../../src/actors/names/own-entries.ts';
 
@@ -19,7 +19,7 @@ class Side {
   #unconfirmed: readonly string[] = [];
   #pieces = 0;
 
-  sendToService(message: ServiceSend): void {
+  sendToSystem(message: SystemSend): void {
     if (this.isFull) throw new Error('full');
     if (this.isLost) return;
     const [verb, told]: readonly unknown[] = message;

@@ -19,7 +19,7 @@ function setUp(limits: Partial<Limits> = {}) {
   const host = partHost(clock, limits);
   for (let number = 1; number <= 5; number += 1) host.table.set(number, idleActor);
   const directory = new Directory({
-    host: {},
+    host: { warn: () => {} },
     ...host,
     refHost: new Actors(),
     directoryWatch: new DirectoryWatch(),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { assign, fromPromise, fromTransition, setup } from 'xstate';
 import type { Ref } from '../../../src/actors/refs/ref.ts';
 import { AskError, OverloadedError } from '../../../src/errors/actors.ts';
-import { SERVICE } from '../../../src/wire/data.ts';
+import { SYSTEM_ACTOR } from '../../../src/wire/data.ts';
 import { spawnOn, startPair } from '../actor-pair.ts';
 import { PLACES } from '../actor-places.ts';
 import { Listener } from './state-publisher.fixtures.ts';
@@ -350,7 +350,7 @@ describe('the values of `snapshots$` for an actor on another node', () => {
     const { here, there } = await startPair({ limits: { maxObservers: 1 } });
     const ref = await spawnOn(here, there, counter);
     const association = here.actors.associationTo(there.id, ref.uid);
-    expect(await association.ask(SERVICE, ['observe', 999, ref.number])).toBe(true);
+    expect(await association.ask(SYSTEM_ACTOR, ['observe', 999, ref.number])).toBe(true);
     // The first subscription is refused, as this node does not know the token.
     await ref.snapshot();
     await ref.snapshot();
@@ -365,19 +365,21 @@ describe('the values of `snapshots$` for an actor on another node', () => {
     await listener.until(open(0));
     for (const fields of [['x'], [null], [-1], [1.5], []]) {
       for (const verb of ['observe.more', 'observe.end', 'observed', 'observed.end']) {
-        association.send(SERVICE, [verb, ...fields]);
+        association.send(SYSTEM_ACTOR, [verb, ...fields]);
       }
     }
     const asks = [
       ['observe', 'x', ref.number, 'failed'],
       ['observe', 1, ref.number, 'failed'],
-      ['observe', 7, SERVICE, 'no_actor'],
+      ['observe', 7, SYSTEM_ACTOR, 'no_actor'],
       ['observe', 7, 'x', 'no_actor'],
-      ['snapshot', SERVICE, null, 'no_actor'],
+      ['snapshot', SYSTEM_ACTOR, null, 'no_actor'],
       ['snapshot', 'x', null, 'no_actor'],
     ];
     for (const [verb, one, two, reason] of asks) {
-      expect(await failure(association.ask(SERVICE, [verb, one, two]))).toMatchObject({ reason });
+      expect(await failure(association.ask(SYSTEM_ACTOR, [verb, one, two]))).toMatchObject({
+        reason,
+      });
     }
     ref.send({ type: 'add' });
     await listener.until(open(1));

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { assign, createMachine, type InspectionEvent } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { rooms } from '../../../src/entries/sharding.ts';
+import { rooms } from '../../../src/rooms/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
 export const machine = createMachine({

@@ -1,7 +1,7 @@
 /** `attachInspector` shows a node that is already running. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { InspectionEvent } from 'xstate';
-import { rooms } from '../../../src/entries/sharding.ts';
+import { rooms } from '../../../src/rooms/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { busyNode, machine, nameOf } from './attached-inspectors.fixtures.ts';

@@ -70,7 +70,7 @@ export async function shop(options: SimulationOptions = {}) {
   const sim = createSimulation({
     nodes: 1,
     ports: () => ({ print: (line) => void lines.push(line) }),
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       for (const kind of kinds) served.set(`${name} ${kind.name}`, entities(cluster, kind));
       cluster.events$.subscribe((event) => events.push(event));
     },

@@ -20,7 +20,7 @@ async function start() {
   const sim = createSimulation({
     seed: 1,
     nodes: 1,
-    onLife: ({ cluster }) => cluster.actors.behaviors.register('form', machine),
+    onStart: ({ cluster }) => cluster.actors.behaviors.register('form', machine),
   });
   onTestFinished(() => sim.dispose());
   sim.start();

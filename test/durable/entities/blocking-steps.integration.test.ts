@@ -24,7 +24,7 @@ async function startWorkers(count: number, leases: readonly (number | undefined)
   const sim = createSimulation({
     config: { clusterSecret: 'the secret of a simulated service' },
     nodes: names.map((name, at) => ({ name, config: { leaseMs: leases[at] } })),
-    onLife: ({ name, cluster, clock }) => {
+    onStart: ({ name, cluster, clock }) => {
       Object.assign(clock, { busyMs: () => busyMs.get(name) ?? 0 });
       const render = () =>
         new Promise<void>((resolve) => {

@@ -35,7 +35,7 @@ export async function start() {
   const sim = createSimulation({
     seed: 1,
     nodes: 2,
-    onLife: ({ name, cluster }) => void (name === 'n1' && entities(cluster, kind)),
+    onStart: ({ name, cluster }) => void (name === 'n1' && entities(cluster, kind)),
   });
   onTestFinished(() => sim.dispose());
   sim.start();

@@ -104,7 +104,7 @@ export async function start(first: Options = {}) {
   const sim = createSimulation({
     seed: 1,
     nodes: 2,
-    onLife: ({ name, cluster, clock }) => {
+    onStart: ({ name, cluster, clock }) => {
       if (name === 'n1') entities(cluster, orderKind(clock, charges, options));
     },
   });

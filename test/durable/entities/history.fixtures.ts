@@ -81,7 +81,7 @@ export async function start(first: AnyKind = orders()) {
     seed: 1,
     nodes: 3,
     config: { secretNames: ['nickname'] },
-    onLife: ({ cluster, name }) => {
+    onStart: ({ cluster, name }) => {
       if (name === 'n3') entities(cluster, { name: 'orders' });
       else entities(cluster, kind);
       cluster.events$.subscribe((event) => {

@@ -5,9 +5,9 @@
 import { describe, expect, test } from 'vitest';
 import { type AnyActorLogic, createActor, createMachine, toPromise } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { Client, meshTransport } from '../../../src/entries/sharding.ts';
 import { AskError } from '../../../src/errors/actors.ts';
 import { isDefiniteFailure, type StepOptions, step } from '../../../src/machine.ts';
+import { Client, meshTransport } from '../../../src/sharding/index.ts';
 import { explore } from '../../../src/testing/index.ts';
 import { EntityNodes, keepError, list } from './entity-nodes.ts';
 

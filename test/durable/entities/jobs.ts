@@ -92,7 +92,7 @@ export async function startJobs(run: (attempt: Attempt) => unknown, options: Job
   const sim = createSimulation({
     nodes,
     config,
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       served.set(name, serve(name));
       cluster.events$.subscribe((event) => {
         const isProblem = event.type === 'entity.troubled' || event.type === 'entity.halted';

@@ -33,7 +33,7 @@ export class KindNode {
     this.sim = createSimulation({
       seed: 1,
       nodes: 1,
-      onLife: ({ cluster }) => {
+      onStart: ({ cluster }) => {
         for (const kind of this.kinds) entities(cluster, kind, { store: stores[kind.name] });
         cluster.events$.subscribe((event) => {
           if (event.type === 'entity.troubled') this.troubles.push(String(event.error));

@@ -39,7 +39,7 @@ export async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
   const sim = createSimulation({
     config: { clusterSecret: 'the secret of a simulated service' },
     nodes: [{ name: 'n1', config: { leaseMs } }, ...(hasRival ? [{ name: 'n2' }] : [])],
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       entities(cluster, kindOf(name));
       cluster.events$.subscribe((event) => {
         if (event.type.startsWith('store.')) reports.push(`${name} ${event.type}`);

@@ -98,7 +98,7 @@ async function start(first: Options = { maxDeferred: 1_000 }, seed = 1) {
   const sim = createSimulation({
     seed,
     nodes: 2,
-    onLife: ({ name, cluster, clock }) => {
+    onStart: ({ name, cluster, clock }) => {
       if (name !== 'n1') return;
       cluster.events$.subscribe((event) => {
         if (event.type === 'entity.troubled') troubles.push(event.code);

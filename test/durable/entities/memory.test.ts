@@ -61,7 +61,7 @@ test('the stored replies for callers that have crashed expire, so the record of 
   const carts = defineKind({ name: 'carts', machine, input: () => undefined, idleMs: 10 });
   const sim = createSimulation({
     nodes: 2,
-    onLife: ({ name, cluster }) =>
+    onStart: ({ name, cluster }) =>
       void (name === 'n1' ? entities(cluster, carts) : entities(cluster, { name: 'carts' })),
   });
   onTestFinished(() => sim.dispose());

@@ -11,7 +11,7 @@ export async function start() {
   const sim = createSimulation({
     seed: 1,
     nodes: 3,
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       if (name !== 'n3') entities(cluster, tabKind);
       cluster.actors.deadLetters$.subscribe(({ target, error }) => {
         letters.push(`${target} ${Reflect.get(error ?? {}, 'reason')}`);

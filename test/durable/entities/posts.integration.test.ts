@@ -54,7 +54,7 @@ test.each([2, 700])(
     const sim = createSimulation({
       seed: 1,
       nodes: 2,
-      onLife: ({ name, cluster }) => void (name === 'n1' && entities(cluster, kind)),
+      onStart: ({ name, cluster }) => void (name === 'n1' && entities(cluster, kind)),
     });
     onTestFinished(() => sim.dispose());
     sim.start();

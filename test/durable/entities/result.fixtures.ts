@@ -49,7 +49,7 @@ export async function start({ nodes = 1, ...options }: Options = {}) {
   const sim = createSimulation({
     seed: 1,
     nodes: nodes + 1,
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       if (name === asker) entities(cluster, { name: 'tabs' });
       else entities(cluster, served.kind);
     },

@@ -30,7 +30,7 @@ async function startJobs(
   const sim = createSimulation({
     config: { clusterSecret: 'the secret of a simulated service' },
     nodes,
-    onLife: ({ name: node, cluster, clock }) => {
+    onStart: ({ name: node, cluster, clock }) => {
       const wait = (ms: number) => new Promise<void>((resolve) => clock.setTimeout(resolve, ms));
       const machine = sequence<{ id: number }>()
         .step(

@@ -21,7 +21,7 @@ export async function shop(
   const sim = createSimulation({
     seed: 1,
     nodes,
-    onLife: ({ cluster }) => {
+    onStart: ({ cluster }) => {
       const served = entities(cluster, program.kind as CartKind, { store });
       if (program.consumes) served.feed('report', (all) => void seen.push(...all), { batch: 500 });
       cluster.events$.subscribe((event) => {

@@ -39,7 +39,7 @@ export async function shop(
   const sim = createSimulation({
     seed,
     nodes,
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       consume(name, cluster);
       cluster.events$.subscribe((event) => {
         if (event.type === 'entity.troubled') told.push(event);

@@ -74,7 +74,7 @@ export class IndexedOrders {
     this.sim = createSimulation({
       seed: 1,
       nodes,
-      onLife: ({ name, cluster }) => {
+      onStart: ({ name, cluster }) => {
         const kind = this.#kinds.get(name);
         if (kind) entities(cluster, kind);
         cluster.events$.subscribe((event) => {

@@ -84,7 +84,7 @@ export class RetentionNodes {
         clusterSecret: 'the secret of a simulated service',
         logger: { debug() {}, info: note, warn: note, error: note },
       },
-      onLife: ({ name }) => void this.orders(name),
+      onStart: ({ name }) => void this.orders(name),
     });
     this.store = memoryStore({ clock: this.sim.clock, createTables: () => this.tables });
   }

@@ -15,7 +15,7 @@ test('watchers are notified of a write whose reply is lost across a failed hand-
   const sim = createSimulation({
     seed: 1,
     nodes: 2,
-    onLife: ({ cluster }) => void entities(cluster, kind),
+    onStart: ({ cluster }) => void entities(cluster, kind),
   });
   onTestFinished(() => sim.dispose());
   sim.start('n1');

@@ -21,7 +21,7 @@ export async function serve(machine: AnyStateMachine, options = {}) {
   const sim = createSimulation({
     seed: 1,
     nodes: 1,
-    onLife: ({ cluster }) => void entities(cluster, kind),
+    onStart: ({ cluster }) => void entities(cluster, kind),
   });
   onTestFinished(() => sim.dispose());
   sim.start();

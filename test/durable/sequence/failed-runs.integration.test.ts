@@ -14,9 +14,9 @@ test('`retry` with `failed: true` applies only once if the owner dies after stor
     };
     return defineKind({ name: 'jobs', machine: sequence().step('print', print, ALWAYS).done() });
   };
-  const onLife = ({ name, cluster }: { name: string; cluster: Parameters<typeof entities>[0] }) =>
+  const onStart = ({ name, cluster }: { name: string; cluster: Parameters<typeof entities>[0] }) =>
     void entities(cluster, kindOn(name));
-  const sim = createSimulation({ seed: 1, nodes: 2, onLife });
+  const sim = createSimulation({ seed: 1, nodes: 2, onStart });
   onTestFinished(() => sim.dispose());
   sim.start();
   await sim.advance(5_000);

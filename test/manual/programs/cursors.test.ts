@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { connect } from '../../../src/client/index.ts';
-import { rooms } from '../../../src/entries/sharding.ts';
+import { rooms } from '../../../src/rooms/index.ts';
 import { createSimulation, seededRandom } from '../../../src/testing/index.ts';
 import { freePort } from '../../support/free-port.ts';
 import { runFiles } from '../pages/run-program.ts';

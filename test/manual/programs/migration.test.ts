@@ -70,8 +70,8 @@ test('after the shape of the data changes, the step gets the new shape from a st
     import { postKind as old } from './old.ts';
     import { postKind } from './posts.ts';
     let [kind, posts] = [old];
-    const onLife = ({ cluster }) => void (posts = entities(cluster, kind));
-    const sim = createSimulation({ nodes: 1, onLife });
+    const onStart = ({ cluster }) => void (posts = entities(cluster, kind));
+    const sim = createSimulation({ nodes: 1, onStart });
     sim.start();
     await sim.advance(5_000);
     await sim.settle(posts.create('p-1', { parts: ['input'] }));

@@ -23,7 +23,7 @@ const PAGE = `
 const serverWith = (tally: string, script: string) => `
   import { createServer } from 'node:http';
   import { Cluster } from 'chartmesh';
-  import { rooms } from 'chartmesh/sharding';
+  import { rooms } from 'chartmesh/rooms';
   import { expose, toNode, web } from 'chartmesh/web';
   import { assign, createMachine } from 'xstate';
 

@@ -6,7 +6,7 @@ import {
   type NodeOptions,
   type ServerHandler,
   type TransportOptions,
-} from '../../../src/entries/sharding.ts';
+} from '../../../src/sharding/index.ts';
 import { createMemoryTransport } from '../../../src/testing/sharding.ts';
 
 export const NUM_SHARDS = 12;

@@ -9,7 +9,7 @@ import {
   MissingKeyHeaderError,
   Node,
   NoShardSubscriberError,
-} from '../../../src/entries/sharding.ts';
+} from '../../../src/sharding/index.ts';
 import { createMemoryTransport, createTestCluster } from '../../../src/testing/sharding.ts';
 import { NUM_SHARDS, singleDepot, startDepot, textOf } from './depots.ts';
 

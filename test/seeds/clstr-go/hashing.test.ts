@@ -3,7 +3,7 @@
  * were computed with Python's `hashlib.blake2b(digest_size=8)`, and not with the code under test.
  */
 import { expect, test } from 'vitest';
-import { shardFromString, shardsForNode } from '../../../src/entries/sharding.ts';
+import { shardFromString, shardsForNode } from '../../../src/sharding/index.ts';
 
 const sharesOf = (depots: readonly string[], seed: string) =>
   Object.fromEntries(depots.map((depot) => [depot, shardsForNode(depot, depots, 12, seed)]));

@@ -17,7 +17,7 @@ import {
   typedRequest,
   withHeader,
   withTtl,
-} from '../../../src/entries/sharding.ts';
+} from '../../../src/sharding/index.ts';
 import { createMemoryTransport } from '../../../src/testing/sharding.ts';
 import { startNode } from '../support/nodes.ts';
 import { NUM_SHARDS, startDepot, textOf } from './depots.ts';

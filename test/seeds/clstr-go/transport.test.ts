@@ -11,7 +11,7 @@ import {
   TransportClosedError,
   type TransportOptions,
   withTtl,
-} from '../../../src/entries/sharding.ts';
+} from '../../../src/sharding/index.ts';
 import { TestClock } from '../../../src/testing/index.ts';
 import { createMemoryTransport } from '../../../src/testing/sharding.ts';
 import { errorOf } from '../support/nodes.ts';

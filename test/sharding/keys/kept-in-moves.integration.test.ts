@@ -14,8 +14,8 @@ import {
   raise,
   setup,
 } from 'xstate';
-import { message } from '../../../src/entries/sharding.ts';
 import { cron, reply, startEntity } from '../../../src/machine.ts';
+import { message } from '../../../src/sharding/index.ts';
 import { add, counter, fail } from '../../rooms/site.ts';
 import { forAll, KEYS, moving, room, rooms } from '../rooms.ts';
 

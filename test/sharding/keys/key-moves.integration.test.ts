@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type AnyStateMachine, setup } from 'xstate';
-import { message } from '../../../src/entries/sharding.ts';
+import { message } from '../../../src/sharding/index.ts';
 import { forAll, KEYS, moving, room, rooms } from '../rooms.ts';
 
 const roomWith = (config: object, actors = {}): AnyStateMachine =>

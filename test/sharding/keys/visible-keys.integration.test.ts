@@ -1,13 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine, type InspectionEvent } from 'xstate';
-import {
-  actorHandler,
-  Client,
-  meshTransport,
-  message,
-  Node,
-} from '../../../src/entries/sharding.ts';
 import { reply } from '../../../src/index.ts';
+import { actorHandler, Client, meshTransport, message, Node } from '../../../src/sharding/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { room, rooms } from '../rooms.ts';

@@ -38,7 +38,7 @@ describe('`createSimulation` throws an error that names the mistake', () => {
     [{ node: 5 }, 'node is unknown; did you mean "nodes"?'],
     [
       { weather: 'bad' },
-      'weather is unknown; known are seed, nodes, config, network, store, hosts, onStart, onLife, ' +
+      'weather is unknown; known are seed, nodes, config, network, store, hosts, onStart, ' +
         'ports, maxTraceLines, maxEventsPerMoment',
     ],
     [5, 'the options must be an object, got 5'],
@@ -101,11 +101,7 @@ describe('`createSimulation` throws an error that names the mistake', () => {
       'hosts.seed.example must be a list of IP addresses, got "10.0.0.1"',
     ],
     [{ onStart: 'later' }, 'onStart must be a function, got "later"'],
-    [
-      { onStart: () => {}, onLife: () => {} },
-      'the options must not have both onStart and onLife, which are two names for one callback',
-    ],
-    [{ onLife: 'later' }, 'onLife must be a function, got "later"'],
+    [{ onLife: () => {} }, 'onLife is unknown; use onStart'],
   ])('for the options %j', (options, message) => {
     const error = thrownBy(() => create(options));
     expect(error).toBeInstanceOf(SimulationError);

@@ -31,7 +31,7 @@ function started(options: SimulationOptions = {}) {
 }
 
 describe('a simulation fails with an error that names the source when user code throws', () => {
-  const withLife = (onLife: (node: SimulatedNode) => void) => () => started({ onLife });
+  const withLife = (onStart: (node: SimulatedNode) => void) => () => started({ onStart });
   it.each<[string, () => Simulation, string]>([
     [
       'a timer',
@@ -89,9 +89,9 @@ describe('a simulation fails with an error that names the source when user code 
     });
   });
 
-  it('in `onLife`, and the node can be started again', () => {
-    const sim = createSimulation({ nodes: 1, onLife: ({ lives }) => lives === 1 && fail() });
-    expect(() => sim.start()).toThrow('onLife of n1 threw: Error: expected something else');
+  it('in `onStart`, and the node can be started again', () => {
+    const sim = createSimulation({ nodes: 1, onStart: ({ lives }) => lives === 1 && fail() });
+    expect(() => sim.start()).toThrow('onStart of n1 threw: Error: expected something else');
     expect(sim.node('n1').status).toBe('off');
     sim.start();
     expect([sim.node('n1').status, sim.node('n1').lives]).toEqual(['starting', 2]);
@@ -104,7 +104,7 @@ describe('a simulation fails with an error that names the source when user code 
   });
 
   it('in a subscriber during the synchronous `run`, and time stops there', () => {
-    const sim = started({ onLife: ({ cluster }) => cluster.nodeUp$.subscribe(fail) });
+    const sim = started({ onStart: ({ cluster }) => cluster.nodeUp$.subscribe(fail) });
     expect(() => sim.run(60_000)).toThrow('a callback of n1 (a subscriber) threw');
     expect(sim.clock.now()).toBeLessThan(1_000);
   });
@@ -116,7 +116,7 @@ describe('an error of the simulation itself has the seed and the trace', () => {
   it('when the clock is stuck', async () => {
     const sim = started({
       maxEventsPerMoment: 1_000,
-      onLife: ({ name, clock }) => {
+      onStart: ({ name, clock }) => {
         const again = () => void clock.setTimeout(again, 0);
         if (name === 'n2') again();
       },
@@ -128,7 +128,7 @@ describe('an error of the simulation itself has the seed and the trace', () => {
 
   it('when time is advanced from within an event', async () => {
     const sim: Simulation = started({
-      onLife: ({ clock }) => clock.setTimeout(() => sim.run(10), 10),
+      onStart: ({ clock }) => clock.setTimeout(() => sim.run(10), 10),
     });
     const error = await failureOf(sim);
     expect(error).toMatchObject({ reason: 'busy' });

@@ -135,7 +135,7 @@ describe('a simulation with the same seed', () => {
     const hash = (delayMs: number) => {
       const sim = createSimulation({
         nodes: 1,
-        onLife: ({ clock }) => clock.setTimeout(() => {}, delayMs),
+        onStart: ({ clock }) => clock.setTimeout(() => {}, delayMs),
       });
       sim.start();
       sim.run(1_000);
@@ -147,19 +147,19 @@ describe('a simulation with the same seed', () => {
 });
 
 describe('a simulated process', () => {
-  it.each(['onStart', 'onLife'])('is passed to %s, and an error names that option', (option) => {
+  it('is passed to onStart, and an error names that option', () => {
     const sim = createSimulation({
       nodes: 1,
-      [option]: ({ name }: { name: string }) => {
+      onStart: ({ name }) => {
         throw new Error(`got ${name}`);
       },
     });
-    expect(() => sim.start()).toThrow(`${option} of n1 threw: Error: got n1`);
+    expect(() => sim.start()).toThrow('onStart of n1 threw: Error: got n1');
   });
 
   it('is replaced by a new process with a new cluster object after a kill and a start', async () => {
     const lives: string[] = [];
-    const sim = await converged({ onLife: ({ name, lives: n }) => lives.push(`${name} ${n}`) });
+    const sim = await converged({ onStart: ({ name, lives: n }) => lives.push(`${name} ${n}`) });
     const { cluster } = sim.node('n2');
     sim.kill('n2');
     expect(sim.node('n2').status).toBe('off');
@@ -284,7 +284,7 @@ describe('a simulated process', () => {
         return this.#clock.setTimeout(run, afterMs);
       }
     }
-    const sim = simulation({ onLife: ({ clock, random }) => new Dice(clock, random).roll(10) });
+    const sim = simulation({ onStart: ({ clock, random }) => new Dice(clock, random).roll(10) });
     sim.start();
     await sim.advance(10);
     expect(rolls).toEqual(['1', '3', '5']);
@@ -418,7 +418,7 @@ describe('a simulation detects', () => {
   it('a node whose zero-delay timers keep the clock from advancing, and names it', () => {
     const sim = simulation({
       maxEventsPerMoment: 1_000,
-      onLife: ({ name, clock }) => {
+      onStart: ({ name, clock }) => {
         let isDone = false;
         onTestFinished(() => {
           isDone = true;

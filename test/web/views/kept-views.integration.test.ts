@@ -49,7 +49,7 @@ test('a view that the handler remembers for later patches does not keep the proc
 }, async () => {
   const program = `
     import { Cluster } from 'chartmesh';
-    import { rooms } from 'chartmesh/sharding';
+    import { rooms } from 'chartmesh/rooms';
     import { expose, web } from 'chartmesh/web';
     import { createMachine } from 'xstate';
     await Cluster.start({ nodeName: 'a', host: '127.0.0.1', port: ${await freePort()}, logger: false });

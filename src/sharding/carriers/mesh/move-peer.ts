@@ -20,8 +20,8 @@ const SHARD = v.pipe(COUNT, v.maxValue(SHARDING.maxShards - 1));
 export const MOVE_MESSAGE = v.variant('type', [
   // The sender now owns the shard. The receiver answers with the shard's saved machine states, and
   // then `released`. `ledger` is the id of the sender's record of the states that it has received,
-  // which detects duplicates. Release 0.5.0 has no such record, so states are never resent to it.
-  v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT, ledger: v.optional(COUNT) }),
+  // which detects duplicates.
+  v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT, ledger: COUNT }),
   // The sender has released the shard. The receiver answers its open claim at once.
   v.object({ type: v.literal('unclaim'), shard: SHARD }),
   v.object({
@@ -30,7 +30,7 @@ export const MOVE_MESSAGE = v.variant('type', [
     key: v.pipe(v.string(), v.nonEmpty()),
     bytes: v.custom<Uint8Array>((value) => value instanceof Uint8Array),
     ageMs: v.pipe(v.number(), v.finite(), v.minValue(0)),
-    serial: v.optional(COUNT),
+    serial: COUNT,
     // All earlier states are confirmed, so the receiver can forget their serial numbers.
     isFirst: v.optional(v.boolean()),
     // Set if the state is being resent. It is the id of the receiver's `ledger` at the time of the
@@ -52,7 +52,7 @@ export const MOVE_MESSAGE = v.variant('type', [
     type: v.literal('taken'),
     shard: SHARD,
     key: v.string(),
-    serial: v.optional(COUNT),
+    serial: COUNT,
     // True if the receiver has discarded a resent state, because it no longer has the ledger that
     // would show whether the state is a duplicate.
     isInDoubt: v.optional(v.boolean()),
@@ -192,7 +192,6 @@ export class MovePeer implements Target {
     const { id, serials } = this.#ledger;
     const isInDoubt = retryOf !== undefined && retryOf !== id;
     this.send({ type: 'taken', shard, key, serial, isInDoubt });
-    if (serial === undefined) return true;
     if (isInDoubt || serials.has(serial)) return false;
     if (isFirst) serials.clear();
     serials.add(serial);
@@ -201,7 +200,7 @@ export class MovePeer implements Target {
 
   confirmed({ shard, key, serial, isInDoubt }: Omit<MessageOf<'taken'>, 'type'>): void {
     const states = this.unconfirmed.get(shard);
-    if (serial !== undefined && serial !== states?.get(key)?.message.serial) return;
+    if (serial !== states?.get(key)?.message.serial) return;
     if (!states?.delete(key)) return;
     if (states.size === 0) this.unconfirmed.delete(shard);
     if (isInDoubt) this.#host.lost(key, LOSSES.unconfirmed);

@@ -44,8 +44,6 @@ export interface CallHost {
 }
 
 export class Calls {
-  /** Whether the run has delayed a response that its step may still accept after the timeout. */
-  hasAllowedLateSuccess = false;
   #mistake: ScenarioFailure | null = null;
   /** The fakes that have not settled, each with the signal of its attempt. */
   readonly #running = new Set<{ readonly name: string; readonly signal: AbortSignal }>();
@@ -132,7 +130,6 @@ export class Calls {
         retriesLeft,
         outlast: () => {
           outlasts = step.maySucceedLate === true && !given.call?.hasReadSignal && retriesLeft > 0;
-          this.hasAllowedLateSuccess ||= outlasts;
           if (outlasts) onOutlast?.();
         },
         resolve: closing(resolve),

@@ -33,8 +33,6 @@ export type ExploreErrorReason = keyof typeof ADVICE.hints;
 interface Details {
   readonly invariant?: string;
   readonly entries?: readonly TraceEntry[];
-  /** The lines of the trace. Default: those of `entries`. */
-  readonly trace?: readonly string[];
   readonly ending?: readonly string[];
   readonly replay?: string;
   readonly only?: readonly string[];
@@ -55,7 +53,7 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
 
   constructor(reason: ExploreErrorReason, summary: string, details: Details = {}) {
     const { invariant = null, entries = [], ending = [], replay = null, only = null } = details;
-    const { trace = entries.map(lineOf) } = details;
+    const trace = entries.map(lineOf);
     const footer = [
       ...(replay === null ? [] : [`Repeat this run with { replay: '${replay}' }`]),
       ...(only?.length

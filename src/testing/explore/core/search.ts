@@ -39,22 +39,18 @@ export async function search(
    */
   const seen = new Map<string, number>();
   const queue = new PlanQueue();
-  let [runs, counted, highest] = [0, 0, 0];
+  let [runs, highest] = [0, 0];
   for (const plan of queue) {
     signal?.throwIfAborted();
     const waiting = queue.waitingWith(plan.faults) + 1;
     onProgress?.({ faults: plan.faults, runs, waiting, ...(fallback !== null && { fallback }) });
-    if (counted === maxRuns) throw incomplete(maxRuns, plan.faults, fallback);
+    if (runs === maxRuns) throw incomplete(maxRuns, plan.faults, fallback);
     runs += 1;
     const stage = scope.stageOf(plan);
     highest = Math.max(highest, stage);
     const isSeen = (state: string) =>
       prune && (seen.get(`${stage} ${state}`) ?? Number.POSITIVE_INFINITY) <= plan.choices;
-    const { visited, choices, calls } = await engine.run({ plan, scope, isSeen });
-    // Runs in which a call may succeed after its timeout do not count against `maxRuns`. Releases
-    // up to 0.5.0 did not try such runs, and a `maxRuns` that was enough for them must still be
-    // enough.
-    if (!calls.hasAllowedLateSuccess) counted += 1;
+    const { visited, choices } = await engine.run({ plan, scope, isSeen });
     for (const state of prune ? visited : []) {
       if (!isSeen(state)) seen.set(`${stage} ${state}`, plan.choices);
     }

@@ -1,8 +1,4 @@
-/**
- * Warns of options that the client does not know, or that have the wrong type. It must not throw,
- * because earlier releases have ignored such options, and working pages may pass some.
- */
-import { printWarning } from './platform.ts';
+/** Finds options that the client does not know, or that have the wrong type. */
 
 /** The result of `typeof` for each option. */
 type Types = Readonly<Record<string, string>>;
@@ -19,19 +15,13 @@ export const CONNECT_OPTIONS: Types = {
   random: 'object',
 };
 
-/** Each warning is printed once. The limit bounds the memory for those that were printed. */
-const MAX_WARNINGS = 20;
-const printed = new Set<string>();
-
-export function warnOfOptions(options: object | undefined, types: Types): void {
+/** Returns the error for the first wrong option, if there is one. */
+export function wrongOption(options: object | undefined, types: Types): TypeError | undefined {
   for (const [name, value] of Object.entries(options ?? {})) {
     const type = types[name];
     if (value == null || typeof value === type) continue;
     const problem = type ? `must be of type ${type}` : `is not one of ${Object.keys(types)}`;
-    const warning = `chartmesh: the option ${JSON.stringify(name)} ${problem}`;
-    if (printed.size < MAX_WARNINGS && !printed.has(warning)) {
-      printed.add(warning);
-      printWarning(warning);
-    }
+    return new TypeError(`The option ${JSON.stringify(name)} ${problem}`);
   }
+  return undefined;
 }

@@ -1,5 +1,4 @@
-// The public exports of `chartmesh/sharding`: requests to shards and keys. Released programs also
-// import rooms from here, so this file is in a layer above both.
+// The public exports of `chartmesh/sharding`: requests to shards and keys.
 export type { Handler, Server } from '../actors/refs/behavior.ts';
 export type {
   SchemaIssue,
@@ -45,23 +44,21 @@ export {
 } from '../errors/sharding.ts';
 export { SHARDING } from '../limits/sharding.ts';
 export type { Clock, Logger, Random, Timer } from '../ports.ts';
-export type { RoomKind, RoomRef, Rooms } from '../rooms/room-types.ts';
-export { rooms } from '../rooms/rooms.ts';
-export { type MemoryTransportOptions, memoryTransport } from '../sharding/carriers/memory.ts';
+export { type MemoryTransportOptions, memoryTransport } from './carriers/memory.ts';
 export {
   type MeshCluster,
   type MeshTransport,
   type MeshTransportOptions,
   meshTransport,
-} from '../sharding/carriers/mesh.ts';
+} from './carriers/mesh.ts';
 export type {
   NatsConnection,
   NatsMessage,
   NatsServerOptions,
   NatsSubscription,
-} from '../sharding/carriers/nats/connection.ts';
-export { type NatsTransportOptions, natsTransport } from '../sharding/carriers/nats.ts';
-export { Client, type ClientOptions } from '../sharding/client/client.ts';
+} from './carriers/nats/connection.ts';
+export { type NatsTransportOptions, natsTransport } from './carriers/nats.ts';
+export { Client, type ClientOptions } from './client/client.ts';
 export {
   type Message,
   type MessageRoute,
@@ -70,43 +67,43 @@ export {
   messageTypeOf,
   on,
   type TypedSchema,
-} from '../sharding/client/message.ts';
+} from './client/message.ts';
 export {
   type ClientOption,
   type ScopedClient,
   type TypedRequest,
   typedRequest,
-} from '../sharding/client/scoped-client.ts';
-export type { Bytes } from '../sharding/envelope/bytes.ts';
+} from './client/scoped-client.ts';
+export type { Bytes } from './envelope/bytes.ts';
 export {
   Envelope,
   type EnvelopeInit,
   type EnvelopeOption,
   withHeader,
   withTtl,
-} from '../sharding/envelope/envelope.ts';
-export { type Headers, KEY_HEADER } from '../sharding/envelope/headers.ts';
+} from './envelope/envelope.ts';
+export { type Headers, KEY_HEADER } from './envelope/headers.ts';
 export {
   type ActorHandlerOptions,
   actorHandler,
   type KeyBehavior,
-} from '../sharding/keys/actor-handler.ts';
-export type { ToEvent } from '../sharding/keys/key-actor.ts';
-export { type KeyHandler, keyHandler } from '../sharding/keys/key-handler.ts';
-export type { CreateForKey, KeyFailure, KeyHandlerOptions } from '../sharding/keys/key-options.ts';
-export type { KeyHandling, KeyLease } from '../sharding/keys/key-slot.ts';
-export { PerKey, type PerKeyOptions, type TaskOptions } from '../sharding/keys/per-key.ts';
-export { type HandlerFailure, Node, type ShardNodeStatus } from '../sharding/node/node.ts';
-export { NODE_INFO_TYPE, type ShardNodeInfo } from '../sharding/node/node-info.ts';
+} from './keys/actor-handler.ts';
+export type { ToEvent } from './keys/key-actor.ts';
+export { type KeyHandler, keyHandler } from './keys/key-handler.ts';
+export type { CreateForKey, KeyFailure, KeyHandlerOptions } from './keys/key-options.ts';
+export type { KeyHandling, KeyLease } from './keys/key-slot.ts';
+export { PerKey, type PerKeyOptions, type TaskOptions } from './keys/per-key.ts';
+export { type HandlerFailure, Node, type ShardNodeStatus } from './node/node.ts';
+export { NODE_INFO_TYPE, type ShardNodeInfo } from './node/node-info.ts';
 export type {
   GivenShardsOptions,
   LiveShardsOptions,
   NodeOptions,
-} from '../sharding/node/node-options.ts';
+} from './node/node-options.ts';
 export type {
   CarriedTransport,
   TransportOptions,
-} from '../sharding/requests/carried-transport.ts';
+} from './requests/carried-transport.ts';
 export type {
   ClientTransport,
   CloseOptions,
@@ -125,6 +122,6 @@ export type {
   Subscription,
   Transport,
   TransportLoad,
-} from '../sharding/requests/transport.ts';
-export { shardFromString } from '../sharding/shards/hash.ts';
-export { OwnershipTable, ownerOfShard, shardsForNode } from '../sharding/shards/ownership.ts';
+} from './requests/transport.ts';
+export { shardFromString } from './shards/hash.ts';
+export { OwnershipTable, ownerOfShard, shardsForNode } from './shards/ownership.ts';

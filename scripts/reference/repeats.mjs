@@ -5,7 +5,7 @@
 const SHORT = 20;
 
 const wordsIn = (text) => text.split(/\s+/).length;
-const isOptions = (owner) => /(?:Options|Config)$/.test(owner.name) && !owner.isDeprecated();
+const isOptions = (owner) => /(?:Options|Config)$/.test(owner.name);
 
 /**
  * `owners` are the exports, in the order of the pages. Of those that share a member, the first one

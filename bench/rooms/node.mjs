@@ -6,8 +6,8 @@ import { assign, createMachine } from 'xstate';
 const dist = process.argv[2] ?? new URL('../../dist/', import.meta.url);
 const load = (path) => import(new URL(path, dist));
 const { reply } = await load('index.js');
-const { actorHandler, Client, meshTransport, message, Node, rooms } =
-  await load('sharding/index.js');
+const { actorHandler, Client, meshTransport, message, Node } = await load('sharding/index.js');
+const { rooms } = await load('rooms/index.js');
 const { createTestCluster } = await load('testing/index.js');
 
 const CALLERS = 64;

@@ -93,7 +93,7 @@ async function serveScores() {
 async function serveRooms() {
   const { systemPorts } = await built('parts.js');
   const { trackPresence } = await built('machine.js');
-  const { rooms } = await built('sharding/index.js');
+  const { rooms } = await built('rooms/index.js');
   const ports = systemPorts();
   const due = new Set();
   // During the game, the timers that pace updates fire at the end of the frame.

@@ -12,6 +12,11 @@ export async function loadPackage(folder) {
   const machine = durable.defineKind ? await load('chartmesh/machine') : {};
   const { step, limit, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt } = machine;
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
+  // In 0.1.0, whose known bugs the campaign must find, the option `onStart` has another name.
+  const simulate =
+    require('./package.json').version === '0.1.0'
+      ? ({ onStart, ...options }) => createSimulation({ ...options, onLife: onStart })
+      : createSimulation;
   const xstate = require('xstate');
   const ofMachines = { step, limit, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
   return {
@@ -19,7 +24,7 @@ export async function loadPackage(folder) {
     ...ofMachines,
     sequence: machine.sequence,
     reply,
-    createSimulation,
+    createSimulation: simulate,
     seededRandom,
     xstate,
   };

@@ -4,7 +4,7 @@ import { filter, firstValueFrom, timeout } from 'rxjs';
 import { consoleHandler } from '../../dist/console/index.js';
 import { entities, limits } from '../../dist/durable/index.js';
 import { Cluster } from '../../dist/index.js';
-import { rooms } from '../../dist/sharding/index.js';
+import { rooms } from '../../dist/rooms/index.js';
 import { PATIENCE_MS } from '../entities/pacing.mjs';
 import { JOB_KINDS, scriptOf } from './jobs.mjs';
 import { runNode } from './node.mjs';

@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { entities } from '../../dist/durable/index.js';
 import { Cluster } from '../../dist/index.js';
 import { trackPresence } from '../../dist/machine.js';
-import { rooms } from '../../dist/sharding/index.js';
+import { rooms } from '../../dist/rooms/index.js';
 import { expose, web } from '../../dist/web/index.js';
 import { defineKinds, RETENTION_MS } from './jobs.mjs';
 import { runNode } from './node.mjs';

@@ -2,7 +2,7 @@
  * The manual's programs, the type tests and the HTTP routes of the last release, on today's
  * package.
  */
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -12,6 +12,7 @@ import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
 import { describeLastRelease } from './release.ts';
+import { upgraded } from './upgrade-steps.ts';
 
 const folder = releaseFolder(LAST_RELEASE);
 
@@ -62,7 +63,7 @@ describeLastRelease('the manual of release', () => {
 
   async function expectRecipe(name: string, env = {}): Promise<void> {
     const page = `recipes/${name}`;
-    const source = releasedBlock(page, 'ts');
+    const source = upgraded(releasedBlock(page, 'ts'));
     const { code } = transformSync(source, { loader: 'ts' });
     expect(await outputOf(code, env)).toBe(releasedBlock(page, 'text'));
   }
@@ -88,7 +89,10 @@ describeLastRelease('the manual of release', () => {
     ['kinds', { include: ['types'], exclude: ['types/machine.ts'] }],
     ['machines', { include: ['types/machine.ts', 'types/mistake.ts'] }],
   ])('its type tests for %s compile against today’s package', (_, files) => {
-    cpSync(join(folder, 'test/types'), join(consumer.folder, 'types'), { recursive: true });
+    const types = join(consumer.folder, 'types');
+    cpSync(join(folder, 'test/types'), types, { recursive: true });
+    for (const name of readdirSync(types).filter((each) => each.endsWith('.ts')))
+      consumer.write(`types/${name}`, upgraded(readFileSync(join(types, name), 'utf8')));
     consumer.write('types/mistake.ts', 'export default unknownName;');
     const config = { extends: join(folder, 'tsconfig.json'), compilerOptions: { paths: {} } };
     consumer.write('tsconfig.json', JSON.stringify({ ...config, exclude: [], ...files }));

@@ -35,7 +35,7 @@ export interface Scene {
   readonly cluster: LocalCluster;
   readonly actors: LocalCluster['actors'];
   readonly sharding: typeof sharding;
-  /** The releases before 0.7.0 lack this. */
+  /** The releases before 1.0.0 lack this. */
   readonly rooms: typeof rooms.rooms;
   readonly durable: typeof durable;
   /** The entities of the tests of an upgrade. */

@@ -1,6 +1,6 @@
 /** The examples of the last release compile and run with today's package. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { runInNewContext } from 'node:vm';
@@ -11,6 +11,7 @@ import { type Consumer, installConsumer, packedTarball, ROOT } from '../package/
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { describeLastRelease } from './release.ts';
+import { upgraded } from './upgrade-steps.ts';
 
 const folder = releaseFolder(LAST_RELEASE);
 const PACKAGES = [
@@ -68,6 +69,10 @@ describeLastRelease('programs written for release', () => {
     consumer = installConsumer(packedTarball().path, PACKAGES);
     const examples = join(consumer.folder, 'examples');
     cpSync(join(folder, 'examples'), examples, { recursive: true });
+    for (const name of readdirSync(examples, { recursive: true, encoding: 'utf8' })) {
+      if (!/\.tsx?$/.test(name)) continue;
+      consumer.write(`examples/${name}`, upgraded(readFileSync(join(examples, name), 'utf8')));
+    }
     // The release's `freePort` returns an ephemeral port, which a concurrent test may get too.
     const freePort = pathToFileURL(join(ROOT, 'harness/free-port.mjs')).href;
     consumer.write(

@@ -16,7 +16,7 @@ import type { JsonTestResults } from 'vitest/node';
 import { COMMITS, type Release } from '../../harness/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
-import { withTodaysWording } from './reworded-messages.ts';
+import { ADDED_FILES, upgraded, withTodaysWording } from './upgrade-steps.ts';
 
 export const RUN_LIMIT_MS = 1_200_000;
 
@@ -37,10 +37,13 @@ export class ReleasedSuite {
     execFileSync('tar', ['-x', '-C', folder], {
       input: git('archive', COMMITS[release], '.', ':!src'),
     });
-    for (const name of readdirSync(join(folder, 'test'), { recursive: true, encoding: 'utf8' })) {
-      if (!name.endsWith('.test.ts')) continue;
-      const file = join(folder, 'test', name);
-      writeFileSync(file, withTodaysWording(readFileSync(file, 'utf8')));
+    for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+      if (!/\.(ts|tsx|mjs)$/.test(name)) continue;
+      const source = upgraded(readFileSync(join(folder, name), 'utf8'));
+      writeFileSync(
+        join(folder, name),
+        name.endsWith('.test.ts') ? withTodaysWording(source) : source,
+      );
     }
     for (const path of ['src', 'dist', 'package.json']) {
       cpSync(join(ROOT, path), join(folder, path), { recursive: true });
@@ -51,9 +54,9 @@ export class ReleasedSuite {
     );
     const renames = [...changes.matchAll(/^R\d+\t(.+)\t(.+)$/gm)].map((match) => match.slice(1));
     for (const [old = '', now = ''] of [...renames, ...Object.entries(aliases)]) {
-      mkdirSync(join(folder, dirname(old)), { recursive: true });
-      writeFileSync(join(folder, old), `export * from './${relative(dirname(old), now)}';\n`);
+      this.#write(old, `export * from './${relative(dirname(old), now)}';\n`);
     }
+    for (const [path, text] of Object.entries(ADDED_FILES)) this.#write(path, text);
   }
 
   /** Runs the quick tests below these paths. */
@@ -92,5 +95,10 @@ export class ReleasedSuite {
 
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  #write(path: string, text: string): void {
+    mkdirSync(join(this.folder, dirname(path)), { recursive: true });
+    writeFileSync(join(this.folder, path), text);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The previous release's tests of the public API pass on today's code, unchanged except for the
- * wording in `reworded-messages.ts`. Today's tests cannot show that, because they change together
- * with the code. Empty the lists after a release.
+ * The last release's tests of the public API pass on today's code, unchanged except for the steps
+ * in `upgrade-steps.ts`. Today's tests cannot show that, because they change together with the
+ * code. Empty the lists after a release.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,10 +37,7 @@ const ALIASES: Record<string, string> = {};
  */
 const CHANGED_INTERNALS: Record<string, string> = {};
 
-/**
- * Tests that expect a wrong result, whose correction is in the changelog, and tests that list all
- * options. Each has its reason.
- */
+/** Tests that expect something that the changelog lists as removed or corrected, with reasons. */
 const EXEMPTIONS: Record<string, string> = {};
 
 /**

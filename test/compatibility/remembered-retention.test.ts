@@ -63,7 +63,7 @@ const SHORTENING = { entities: PENDING, history: PENDING, historyMs: LONG_MS };
 
 /** Leaves two orders that finished a month ago, and are kept for 90 days. */
 async function leaveOrders(site: MixedCluster, build: Build): Promise<void> {
-  const first = await site.startApp(build, 'a', program, { config, input: LONG_MS });
+  const first = await site.startApp(build, 'a', program, { input: LONG_MS });
   await close(first, 'o-1', 'o-2');
   await stop(first);
   await age(site);
@@ -87,10 +87,10 @@ describeDeploys('a finished entity', '0.1.0-c', (from, to) => {
   describeStores((openCluster) => {
     test('is deleted after its `forgetAfterMs`', async () => {
       const site = await openCluster();
-      const first = await site.startApp(from, 'a', program, { config, input: 2_000 });
+      const first = await site.startApp(from, 'a', program, { input: 2_000 });
       await close(first, 'o-1');
       await first.kill();
-      await site.startApp(to, 'a', program, { config, input: 2_000, replaces: first });
+      await site.startApp(to, 'a', program, { input: 2_000, replaces: first });
       await expect.poll(() => site.list('orders')).toEqual([]);
     });
   });

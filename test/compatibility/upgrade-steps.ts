@@ -1,0 +1,50 @@
+/**
+ * Applies the upgrade steps of the changelog to the last release's tests, examples and recipes.
+ * Unlike an exemption, that keeps all their checks. Empty these lists after a release.
+ */
+
+/** Each pair has a part of a released source file, and what replaces it. */
+const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
+  [/\bonLife\b/g, 'onStart'],
+  [
+    /entities\(Cluster, \{ (name: 'carts', machine), (store: memoryStore\(\)) \}\)/g,
+    'entities(Cluster, defineKind({ $1 }), { $2 })',
+  ],
+  // These two type tests are about the form without `defineKind` itself.
+  [/^typeOf\(entities\(Cluster, \{ name: 'rooms', machine: room, store .*/gm, 'void store;'],
+  [/^entities\(Cluster, (\{\n {2}\.\.\.second,\n) {2}store,/gm, 'defineKind($1'],
+  ['src/durable/index.ts', 'test/durable-upgraded.ts'],
+];
+
+/** The parts of messages that released tests expect, each with today's wording. */
+const REWORDED: readonly (readonly [string, string])[] = [];
+
+/** Files that the released tests get in addition to their own, by path. */
+export const ADDED_FILES: Readonly<Record<string, string>> = {
+  // Many fixtures serve a kind without `defineKind`. This makes the documented change for them.
+  'test/durable-upgraded.ts': `
+    import * as durable from '../src/durable/index.ts';
+    export * from '../src/durable/index.ts';
+    export function entities(cluster, given, ...rest) {
+      if (!given?.machine || !given.store) return durable.entities(cluster, given, ...rest);
+      const { store, ...options } = given;
+      const kind = durable.defineKind({ input: (key) => ({ key }), ...options });
+      return durable.entities(cluster, kind, { store });
+    }`,
+  // A shared fixture imports these internals, and passes them to code that no longer reads them.
+  'src/durable/compat/policies.ts': 'export const [KIND_POLICIES, LEGACY_POLICIES] = [{}, {}];',
+};
+
+export function upgraded(source: string): string {
+  return REPLACEMENTS.reduce((result, [old, today]) => result.replaceAll(old, today), source);
+}
+
+/** Makes the source of a released test expect today's wording. */
+export function withTodaysWording(source: string): string {
+  // A long message is split into several literals, which must be joined before a part can match.
+  let result = source.replace(/' \+\n\s*'/g, '');
+  for (const [old, today] of REWORDED) {
+    result = result.replaceAll(old, today.replaceAll("'", "\\'"));
+  }
+  return result;
+}

@@ -168,3 +168,11 @@ test.each([
 ])('a huge event file that is too deep or is not JSON is refused (case %#)', (text, problem) => {
   expect(() => readEvent(text)).toThrow(problem);
 });
+
+test('an event that is nested too deeply for a message is refused, and creates no entity', async () => {
+  const { cli, stateOf } = await openShop();
+  const event = `{"type":"pay","data":${'['.repeat(100)}${']'.repeat(100)}}`;
+  const { code, stderr } = await cli('send', 'orders/o-1', event);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/deep|nest/)]);
+  expect(await stateOf('o-1')).toBeUndefined();
+});

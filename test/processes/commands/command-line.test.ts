@@ -71,8 +71,8 @@ describe('the command line, with a cluster of three processes:', () => {
     await pay(7);
     await watch.until(/"cents":12/);
     expect(watch.stdout.split('\n')).toEqual([
-      '{"status":"active","value":"open","context":{"cents":5}}',
-      '{"status":"active","value":"open","context":{"cents":12}}',
+      '{"status":"active","value":"open","context":{"cents":5},"revision":1}',
+      '{"status":"active","value":"open","context":{"cents":12},"revision":2}',
       '',
     ]);
     watch.child.stdout?.destroy();

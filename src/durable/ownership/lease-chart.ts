@@ -14,7 +14,9 @@ import type { LeaseId } from '../store/entity-store.ts';
 export type LeaseEvent =
   /** The lease has been registered in the store. */
   | { readonly type: 'joined'; readonly life: LeaseId }
-  /** Another node has ended the lease, or this node gives it up to wait for nodes that are too old. */
+  /**
+   * Another node has ended the lease, or this node gives it up to wait for nodes that are too old.
+   */
   | { readonly type: 'ended' }
   | { readonly type: 'leave'; readonly limitMs: number }
   /** This node holds no shard any more. */

@@ -1,8 +1,8 @@
 /**
  * Notes record what has happened to an entity between two transitions: halts, and calls of `retry`
  * and `resolve`. They are not history entries of their own, so sequence numbers have no gaps, and
- * feeds see nothing new. They are stored with the entity's record until they
- * are attached to its next history entry.
+ * feeds see nothing new. They are stored with the entity's record until they are attached to its
+ * next history entry.
  */
 
 /** The envelope keeps only the latest notes, since an entity may halt and be retried forever. */

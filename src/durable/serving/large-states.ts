@@ -6,8 +6,8 @@ import type { StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 
 /**
- * The warning comes when a state reaches this fraction of a message's size limit, which leaves time to
- * change the machine.
+ * The warning comes when a state reaches this fraction of a message's size limit, which leaves time
+ * to change the machine.
  */
 const WARNING_SHARE = 0.5;
 

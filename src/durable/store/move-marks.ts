@@ -38,9 +38,7 @@ export interface MoveMark {
   readonly lastId?: number;
 }
 
-/**
- * A store session that can read move marks. The memory store has no marks.
- */
+/** A store session that can read move marks. The memory store has no marks. */
 export interface MoveSession {
   /** The marks of the cluster, by kind. */
   moveMarks(): Promise<ReadonlyMap<string, MoveMark>>;

@@ -13,10 +13,7 @@ export interface RetentionRow {
   readonly tag: number;
   /** JSON, or null if the kind has no row. */
   readonly body: string | null;
-  /**
-   * How long `clean` keeps the kind's history, in ms. Null if none is
-   * set.
-   */
+  /** How long `clean` keeps the kind's history, in ms. Null if none is set. */
   readonly historyMs: number | null;
   /** The time of the oldest history entry, in milliseconds since 1970. Null if there is none. */
   readonly oldestEntryAt: number | null;
@@ -53,8 +50,8 @@ export interface RetentionSession {
   readRetention(kinds: readonly string[]): Promise<StoredRetentions>;
   /**
    * Replaces the kind's row if it still has the tag `was`, and returns whether it did. Unless
-   * `historyMs` is null, the same transaction also sets the retention that `clean` applies
-   * to the history, even while no node serves the kind.
+   * `historyMs` is null, the same transaction also sets the retention that `clean` applies to the
+   * history, even while no node serves the kind.
    */
   swapRetention(swap: RetentionSwap): Promise<boolean>;
 }

@@ -90,8 +90,8 @@ export function checkRead(request: ReadRequest): void {
 }
 
 /**
- * Checks the strings in a filter for entities. Unlike `checkKind`, it accepts names of any length: a
- * name that is too long simply matches nothing.
+ * Checks the strings in a filter for entities. Unlike `checkKind`, it accepts names of any length:
+ * a name that is too long simply matches nothing.
  *
  * @throws UnstorableTextError
  */

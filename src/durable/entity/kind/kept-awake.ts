@@ -11,8 +11,8 @@ import { NO_ROW } from './sorted-fields.ts';
 
 /**
  * The entry in the column `fields` that marks an entity whose key is or was in `keepAwake`. It
- * cannot collide with an indexed field, since none may have this name. The mark can be missing
- * in a row that an earlier release of chartmesh has written.
+ * cannot collide with an indexed field, since none may have this name. The mark can be missing in a
+ * row that an earlier release of chartmesh has written.
  */
 const MARK = '*keepAwake';
 

@@ -4,8 +4,8 @@
  * same order.
  *
  * An entity may lack such a field, because a release of chartmesh that predates sorts has written
- * it. A sorted `list` then fails with the reason `outdated`, so that it never silently
- * omits the entity.
+ * it. A sorted `list` then fails with the reason `outdated`, so that it never silently omits the
+ * entity.
  */
 
 export interface Sort {

@@ -1,7 +1,8 @@
 /**
  * Finds a machine's inline actions, and its invocations that need an `id` but have none. After a
  * deploy, stored references to these can be matched to the new machine only by guessing (see
- * `unnamed-matching/`). The option `requireNames` rejects them, and `check` lists them in its notes.
+ * `unnamed-matching/`). The option `requireNames` rejects them, and `check` lists them in its
+ * notes.
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';

@@ -124,7 +124,7 @@ test('an entity whose own work throws halts, is reported once, and resumes after
   await simulation.settle(ask());
 });
 
-test('a finished entity answers with its output until it is forgotten', async () => {
+test('a finished entity refuses asks, and keeps its output until it is forgotten', async () => {
   const kinds = () => [{ name: 'lamps', machine: lamp, idleMs: IDLE_MS, forgetAfterMs: 5_000 }];
   const service = await Service.start({ kinds });
   const { simulation } = service;
@@ -138,7 +138,10 @@ test('a finished entity answers with its output until it is forgotten', async ()
   simulation.node(ASKER).cluster.actors.monitor(ref, (down) => ends.push(down));
   await simulation.settle(ref.ask({ type: 'on' }));
   await simulation.advance(3_000);
-  expect(await simulation.settle(ref.ask({ type: 'on' }))).toBe('burnt out');
+  await expect(simulation.settle(ref.ask({ type: 'on' }))).rejects.toMatchObject({
+    reason: 'finished',
+  });
+  expect(await simulation.settle(ref.result())).toBe('burnt out');
   expect(states).toEqual(['lit', 'complete']);
   expect(ends).toEqual([{ ref, reason: 'normal', output: 'burnt out' }]);
   await simulation.advance(5_000);

@@ -12,6 +12,7 @@ import {
   type Starts,
 } from '../../../src/durable/permits/ledger-state.ts';
 import { logStarts, rateRoom } from '../../../src/durable/permits/rate-log.ts';
+import { decodeLedger, encodeLedger } from '../../../src/durable/permits/stored-ledger.ts';
 
 /**
  * Returns a function that applies the report of the node `id` at the time `at`, and returns how
@@ -107,4 +108,10 @@ test('under `groupRate`, a new group eventually gets a permit although 256 other
     [255, false],
     [255, true],
   ]);
+});
+
+test('a ledger that was stored in format 1 is read, and written in format 2', () => {
+  const fields = '{"at":5,"members":[],"groups":[],"starts":[[5,1]]}';
+  const ledger = decodeLedger(Buffer.from(`[1,${fields}]`));
+  expect(Buffer.from(encodeLedger(ledger)).toString()).toBe(`[2,${fields}]`);
 });

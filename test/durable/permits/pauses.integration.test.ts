@@ -3,15 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { levelOf, describe as textOf } from '../../../src/api/reports/log.ts';
 import { limits } from '../../../src/durable/index.ts';
 import { limit } from '../../../src/machine.ts';
-import type { Simulation } from '../../../src/testing/index.ts';
 import { keysOf, startProvider } from './provider.ts';
-
-/** The format number of the stored ledger of `api`. */
-async function formatIn(sim: Simulation): Promise<number> {
-  const session = await sim.store.open('default', sim.clock);
-  const { body } = await sim.settle(session.readLimit('api'));
-  return JSON.parse(Buffer.from(body ?? []).toString())[0];
-}
 
 describe.each([
   ['concurrency', { concurrency: 2 }],
@@ -33,7 +25,6 @@ describe.each([
     ]);
     await sim.until(() => calls.length === 14, { withinMs: 30_000 });
     expect(calls.filter(({ at }) => at < opensAt)).toHaveLength(2);
-    expect(await formatIn(sim)).toBe(1);
   });
 });
 
@@ -70,13 +61,12 @@ describe('an operator', () => {
     await sim.advance(2_000);
     for (const node of ['n1', 'n2']) await site.crash(node, 10_000);
     expect(calls).toHaveLength(2);
-    expect(await formatIn(sim)).toBe(2);
     expect(await sim.settle(all('n2').list())).toMatchObject([
       { running: 0, queued: 8, paused: { until: null, by: 'ada' } },
     ]);
     await sim.settle(all('n2').resume('api'));
     await sim.advance(100);
-    expect([calls.length, await formatIn(sim)]).toEqual([4, 1]);
+    expect(calls).toHaveLength(4);
   });
 
   test('pauses a limit for a time', async () => {

@@ -64,11 +64,8 @@ export function stepNamed<
   return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
 }
 
-/**
- * Builds the error for a step whose idempotency key is not the expected one. `key` is undefined if
- * the step was not found.
- */
-export function otherKeyError(step: string, key: string | undefined, expected: string): Error {
+/** Builds the error for a step whose idempotency key is missing, or not the expected one. */
+function otherKeyError(step: string, key: string | undefined, expected: string): Error {
   const has =
     key === undefined ? 'no idempotency key' : `the idempotency key ${JSON.stringify(key)}`;
   const advice = 'that call may have ended, so look at the entity again';

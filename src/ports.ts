@@ -103,6 +103,12 @@ export interface NodeClaim {
   readonly host: string;
 }
 
+/** The CAs that a node trusts, and their revocation lists, as PEM strings. */
+export interface TrustAnchors {
+  readonly ca: readonly string[];
+  readonly crl?: readonly string[] | undefined;
+}
+
 /** An ordered stream of bytes to a peer. The stream is bounded and can be closed. */
 export interface Link {
   readonly remote: SocketAddress;
@@ -118,6 +124,8 @@ export interface Link {
    * certificates. Call this before trusting the claim.
    */
   claimProblem(claim: () => NodeClaim): string | null;
+  /** Whether these CAs and lists still accept the peer. Only links over TLS have it. @internal */
+  isTrustedBy?(anchors: TrustAnchors): boolean;
   /**
    * Marks the peer as authenticated, and enables `TCP_NODELAY` and keep-alive. Setting those on
    * every accepted link would cost too many system calls in a flood.

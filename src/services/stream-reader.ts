@@ -13,7 +13,7 @@ import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
 import { namedError } from './call-errors.ts';
 import { isExpiring } from './overload.ts';
-import { isEndless, writeStreamRequest } from './protocol.ts';
+import { isEndless, readReply, writeStreamRequest } from './protocol.ts';
 import { StreamItems } from './stream-items.ts';
 
 /** Why this end has cancelled the ask. */
@@ -86,9 +86,11 @@ export class StreamReader implements ItemReceiver {
     };
     const read = async (answer: Promise<unknown>): Promise<void> => {
       try {
-        await answer;
+        const reply = await answer;
         // The reply decides. `gone` may follow it at once, in answer to a late confirmation.
         this.#ending = this.#isCancelled ? 'cancelled' : undefined;
+        // This throws the `ServiceError` with which the method may have ended.
+        readReply(reply);
         if (this.#ending) throw from.failure('cancelled', 'yes', replica.number, signal?.reason);
       } catch (error) {
         failed(error);

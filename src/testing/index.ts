@@ -57,5 +57,6 @@ export type {
  * the network or any other dependency.
  */
 export function createTestCluster(ports: Partial<ClusterPorts> = {}): LocalCluster {
-  return new LocalCluster({ ...systemPorts(), allowPortZero: true, ...ports });
+  const isExposed = ports.network === undefined;
+  return new LocalCluster({ ...systemPorts(), allowPortZero: true, isExposed, ...ports });
 }

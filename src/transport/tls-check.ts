@@ -61,8 +61,12 @@ function unreadableOf(
   return `tls.${option}${texts.length > 1 ? `[${index}]` : ''} ${notPem(what, texts[index] ?? '')}`;
 }
 
+export function singleCertificates(text: string): readonly string[] {
+  return text.match(PEM_CERTIFICATE) ?? [];
+}
+
 function holdsCertificates(text: string): boolean {
-  const parts = text.match(PEM_CERTIFICATE) ?? [];
+  const parts = singleCertificates(text);
   if (PART_OF_CERTIFICATE.test(text.replace(PEM_CERTIFICATE, ''))) return false;
   return parts.length > 0 && parts.every(readCertificate);
 }

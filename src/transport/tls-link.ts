@@ -4,7 +4,15 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { lengthOf, piecesOf } from '../codec/bytes.ts';
-import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
+import type {
+  Bytes,
+  Link,
+  LinkError,
+  LinkHandlers,
+  NodeClaim,
+  SocketAddress,
+  TrustAnchors,
+} from '../ports.ts';
 import { currentTurn } from './read-scheduler.ts';
 import { READ_BYTES } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';
@@ -17,6 +25,8 @@ const nextTick = process.nextTick.bind(process);
 export interface Trust {
   /** Null for an untrusted peer, so no proof can match. */
   readonly channelBinding: Uint8Array | null;
+  /** Undefined without certificates. */
+  readonly chain?: { isTrustedBy(anchors: TrustAnchors): boolean };
   claimProblem(claim: NodeClaim): string | null;
 }
 
@@ -70,6 +80,10 @@ export class TlsLink implements Link, TlsEnd {
 
   claimProblem(claim: () => NodeClaim): string | null {
     return this.#trust ? this.#trust.claimProblem(claim()) : 'TLS has not been agreed';
+  }
+
+  isTrustedBy(anchors: TrustAnchors): boolean {
+    return this.#trust?.chain?.isTrustedBy(anchors) ?? true;
   }
 
   get hasUnread(): boolean {

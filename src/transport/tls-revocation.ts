@@ -3,7 +3,7 @@ import { createSecureContext } from 'node:tls';
 
 const PEM_LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
-const TAG = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18 } as const;
+const TAG = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const;
 
 /** Splits a PEM string, since node:tls reads only its first list and silently drops the rest. */
 export function singleLists(text: string): readonly string[] {
@@ -34,31 +34,67 @@ export function listsEndAt(texts: readonly string[]): number {
   return known.length === 0 ? Number.NaN : Math.min(...known);
 }
 
-/** Parses the issuer and `nextUpdate` of a list (RFC 5280, 5.1), since node:crypto cannot. */
-function termsOf(list: string): { issuer: string; endsAt: number } {
-  const der = Buffer.from(list.replace(PEM_LIST, '$1'), 'base64');
-  const fieldAt = (at: number) => derField(der, at);
-  let field = fieldAt(fieldAt(fieldAt(0).start).start);
-  if (field.tag === TAG.integer) field = fieldAt(field.end);
-  const issuer = fieldAt(field.end);
-  const nextUpdate = fieldAt(fieldAt(issuer.end).end);
+/** The revoked certificates of each set of lists, since all links are checked against it. */
+const revokedIds = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+/** Whether one of the lists names this certificate, which is given as DER. */
+export function isRevoked(certificate: Buffer, texts: readonly string[]): boolean {
+  const revoked =
+    revokedIds.get(texts) ??
+    new Set(
+      texts
+        .flatMap(singleLists)
+        .map(termsOf)
+        .flatMap(({ issuer, serials }) => serials.map((serial) => `${issuer} ${serial}`)),
+    );
+  revokedIds.set(texts, revoked);
+  // Only the optional version precedes the serial number (RFC 5280, 4.1).
+  const fields = signedFields(certificate);
+  const [serial, , issuer] = fields[0]?.tag === TAG.integer ? fields : fields.slice(1);
+  return revoked.has(`${issuer?.content.toString('hex')} ${serial?.content.toString('hex')}`);
+}
+
+/** Parses a list (RFC 5280, 5.1), since node:crypto cannot. */
+function termsOf(list: string): { issuer: string; endsAt: number; serials: readonly string[] } {
+  const fields = signedFields(Buffer.from(list.replace(PEM_LIST, '$1'), 'base64'));
+  const [, issuer, , ...optional] = fields[0]?.tag === TAG.integer ? fields.slice(1) : fields;
+  const entries = fieldsIn(optional.find(({ tag }) => tag === TAG.sequence));
+  const [nextUpdate] = optional;
   return {
-    issuer: der.toString('hex', issuer.start, issuer.end),
-    endsAt: derTime(nextUpdate.tag, der.toString('latin1', nextUpdate.start, nextUpdate.end)),
+    issuer: issuer?.content.toString('hex') ?? '',
+    endsAt: derTime(nextUpdate?.tag, nextUpdate?.content.toString('latin1') ?? ''),
+    serials: entries.map((entry) => fieldsIn(entry)[0]?.content.toString('hex') ?? ''),
   };
 }
 
-function derField(der: Buffer, at: number): { tag: number; start: number; end: number } {
-  const [tag = 0, first = 0] = der.subarray(at);
-  const lengthBytes = first < 0x80 ? 0 : first & 0x7f;
-  const start = at + 2 + lengthBytes;
-  let length = lengthBytes === 0 ? first : 0;
-  for (const byte of der.subarray(at + 2, start)) length = length * 256 + byte;
-  return { tag, start, end: start + length };
+interface DerField {
+  readonly tag: number;
+  readonly content: Buffer;
+}
+
+/** The fields that the signature of a certificate or a list covers. */
+function signedFields(der: Buffer): readonly DerField[] {
+  const [whole] = fieldsIn({ tag: TAG.sequence, content: der });
+  return fieldsIn(fieldsIn(whole)[0]);
+}
+
+function fieldsIn(sequence: DerField | undefined): readonly DerField[] {
+  const der = sequence?.content ?? Buffer.alloc(0);
+  const fields: DerField[] = [];
+  for (let at = 0; at < der.length; ) {
+    const [tag = 0, first = 0] = der.subarray(at, at + 2);
+    const lengthBytes = first < 0x80 ? 0 : first & 0x7f;
+    const start = at + 2 + lengthBytes;
+    let length = lengthBytes === 0 ? first : 0;
+    for (const byte of der.subarray(at + 2, start)) length = length * 256 + byte;
+    at = start + length;
+    fields.push({ tag, content: der.subarray(start, at) });
+  }
+  return fields;
 }
 
 /** Parses a DER time. Returns NaN for a field of another type, since `nextUpdate` is optional. */
-function derTime(tag: number, text: string): number {
+function derTime(tag: number | undefined, text: string): number {
   if (tag !== TAG.utcTime && tag !== TAG.generalizedTime) return Number.NaN;
   const isShort = tag === TAG.utcTime;
   const full = isShort ? `${Number(text.slice(0, 2)) < 50 ? 20 : 19}${text}` : text;

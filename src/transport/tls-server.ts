@@ -14,6 +14,8 @@ const ALERT = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46]);
 interface Waiting {
   readonly raw: Socket;
   readonly end: TlsEnd;
+  /** Those with which the handshake has begun. */
+  readonly settings: TlsSettings;
 }
 
 /**
@@ -37,10 +39,10 @@ export class TlsTerminator {
         stream.destroy();
         return;
       }
-      const { end } = waiting;
+      const { end, settings } = waiting;
       stream.on('error', (error) => end.failed(linkError(error)));
       stream.once('close', () => end.closed());
-      end.agreed(stream, trustIn(stream, this.#settings));
+      end.agreed(stream, trustIn(stream, settings));
     });
     this.#server.on('tlsClientError', (error, stream) => this.#failed(linkError(error), stream));
   }
@@ -69,7 +71,7 @@ export class TlsTerminator {
 
   #begin(raw: Socket, ends: { remote: SocketAddress; local: SocketAddress }, end: TlsEnd): void {
     const key = keyOf(ends.remote, ends.local);
-    this.#waiting.set(key, { raw, end });
+    this.#waiting.set(key, { raw, end, settings: this.#settings });
     raw.once('close', () => {
       if (this.#waiting.get(key)?.raw === raw) this.#waiting.delete(key);
     });

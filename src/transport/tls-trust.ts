@@ -1,5 +1,6 @@
 /** Evaluates a finished TLS handshake. */
 import type { PeerCertificate, TLSSocket } from 'node:tls';
+import { PeerChain } from './tls-chain.ts';
 import { NO_CERTIFICATE, OTHER_PURPOSE, verdictOn } from './tls-fault.ts';
 import type { Trust } from './tls-link.ts';
 import { nameProblem } from './tls-names.ts';
@@ -29,7 +30,8 @@ function examined(stream: TLSSocket, settings: TlsSettings): Trust {
   if (problem) return mistrust(problem);
   const certificate = peerCertificate(stream);
   if (!certificate) return mistrust(NO_CERTIFICATE);
-  return { channelBinding, claimProblem: (claim) => nameProblem(certificate, claim) };
+  const chain = new PeerChain(stream, settings.certificates);
+  return { channelBinding, chain, claimProblem: (claim) => nameProblem(certificate, claim) };
 }
 
 /**

@@ -179,7 +179,7 @@ describe('the browser client never shows an older state after a newer one', () =
   test('when the stream lags behind the replies', async () => {
     const shop = await WebNodes.open();
     const stream = gate(shop, 'watch');
-    const order = shop.client('ann', stream).entity('orders', 'o-1');
+    const order = shop.client('ann', { fetch: stream.fetch }).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
     await shop.sim.advance(500);
     stream.hold();
@@ -192,7 +192,7 @@ describe('the browser client never shows an older state after a newer one', () =
   test('when the stream reports late that access had been revoked', async () => {
     const shop = await WebNodes.open();
     const stream = gate(shop, 'watch');
-    const order = shop.client('ann', stream).entity('orders', 'o-1');
+    const order = shop.client('ann', { fetch: stream.fetch }).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
     await shop.sim.advance(500);
     stream.hold();
@@ -225,7 +225,7 @@ describe('the browser client never shows an older state after a newer one', () =
   ])('when a delayed reply arrives after the stream has reported %s', async (_, change, last) => {
     const shop = await WebNodes.open();
     const answers = gate(shop, 'ask');
-    const order = shop.client('ann', answers).entity('orders', 'o-1');
+    const order = shop.client('ann', { fetch: answers.fetch }).entity('orders', 'o-1');
     const cents = changes(order, centsOf);
     await shop.sim.advance(500);
     answers.hold();

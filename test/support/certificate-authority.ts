@@ -85,10 +85,16 @@ export class CertificateAuthority {
     return { key, cert, ca: [this.cert] };
   }
 
-  /** An empty revocation list. `days` has the same meaning as for a certificate. */
-  revocationList(days = 1): string {
+  /** A list that revokes these certificates. `days` has the same meaning as for a certificate. */
+  revocationList(days = 1, ...revoked: readonly string[]): string {
     const command = [...caCommand(days, LIST_DATES), '-gencrl', '-out', 'list'];
-    return openssl(this.#files(), command).list ?? '';
+    const files = Object.fromEntries(revoked.map((cert, at) => [`${at}.crt`, cert]));
+    const revoking = Object.keys(files).map((name) => [
+      ...caCommand(days, LIST_DATES),
+      '-revoke',
+      name,
+    ]);
+    return openssl({ ...this.#files(), ...files }, ...revoking, command).list ?? '';
   }
 
   #files(): Files {

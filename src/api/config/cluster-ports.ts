@@ -45,6 +45,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly stopOnSignals?: typeof stopOnSignals | undefined;
   /** Whether `port: 0`, for any free port, is accepted. It is meant for tests. */
   readonly allowPortZero: boolean;
+  /** Whether `network` is the real one, on which strangers could reach the node. @internal */
+  readonly isExposed?: boolean | undefined;
   /** Whether the object is a guest, which does not listen. Default false. */
   readonly isGuest?: boolean | undefined;
   /**
@@ -131,6 +133,7 @@ export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
     print: printToStderr,
     stopOnSignals,
     allowPortZero: false,
+    isExposed: true,
     defaultHost: (hasStore) => defaultBindHost(systemSources.interfaces(), hasStore),
     ipv6Host: () => ipv6Host(systemSources.interfaces()),
   };

@@ -8,7 +8,7 @@ import {
 } from '../../errors/short-text.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
-import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
+import type { ClusterEvent, DeadLetterEvent, SessionCause } from '../../inspect/events.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
@@ -45,11 +45,19 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
   'observer.failed': 'error',
 };
 
+/** The ends of a session that an operator should know of. */
+const CLOSING_REASONS: Readonly<Partial<Record<SessionCause, string>>> = {
+  tampered:
+    'a record was damaged, repeated or out of order. If this repeats, check the network and any proxy between the two hosts.',
+  certificate_retired:
+    'its certificate was revoked, or its CA is no longer in tls.ca. To let it join again, give it a new certificate.',
+};
+
 export function levelOf(event: ClusterEvent): Level {
   const isGracefulShutdown = event.type === 'node.down' && event.reason === 'graceful_shutdown';
   // A dead letter is an acknowledged event that never ran, so its expiry is more than routine.
   const isRoutine = event.type === 'data.expired' && event.data !== 'deadLetters';
-  if (event.type === 'session.closed' && event.cause === 'tampered') return 'warn';
+  if (event.type === 'session.closed' && event.cause in CLOSING_REASONS) return 'warn';
   if (event.type === 'limit.paused') return event.isLong ? 'warn' : 'info';
   return isGracefulShutdown || isRoutine ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
@@ -109,8 +117,8 @@ const TEXTS: Texts = {
   'guest.joined': ({ nodeId, address }) => `guest ${nodeId} has joined from ${address}`,
   'guest.left': ({ nodeId }) => `guest ${nodeId} has left`,
   'session.closed': ({ type, nodeId, cause }) =>
-    cause === 'tampered'
-      ? `the link to ${nodeId} was closed, because a record was damaged, repeated or out of order. If this repeats, check the network and any proxy between the two hosts.`
+    cause in CLOSING_REASONS
+      ? `the link to ${nodeId} was closed, because ${CLOSING_REASONS[cause]}`
       : type,
   'peer.refused': ({ direction, nodeId, address, reason, detail }) =>
     `${direction} handshake with ${nodeId ?? 'an unknown node'} at ${address} refused (${reason}): ${detail}`,

@@ -135,10 +135,10 @@ test('an ask to an exposed machine that has not started yet is answered after th
   expect(await asked).toBe('read');
 });
 
-test('the failure `no_transition` is encoded so that a node of an older release reads it as `busy`', () => {
+test('the failure `no_transition` is also read in the form that a node of 1.3.0 sends', () => {
   const error = new TypeError('no transition');
-  const wire = writeFailure('no_transition', 'no', error);
-  expect(wire.slice(0, 3)).toEqual(['busy', 'no', error]);
+  const wire = ['busy', 'no', error, 'no_transition'];
+  expect(writeFailure('no_transition', 'no', error)).toEqual(['no_transition', 'no', error]);
   expect(readFailure(wire)).toEqual(['no_transition', 'no', error]);
   expect(readFailure(writeFailure('failed', 'yes'))).toEqual(['failed', 'yes', undefined]);
 });

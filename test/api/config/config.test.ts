@@ -38,6 +38,7 @@ it('`parseConfig` fills in the default of every omitted option', () => {
     flapDamping: true,
     phiAccrual: null,
     isGuest: false,
+    isHostGiven: false,
     leaseMs: 4_000,
     entityCacheBytes: undefined,
     environment: undefined,

@@ -144,7 +144,7 @@ describeCertificates('setTls', () => {
     'is refused on a node that was started without certificates (`tls: %j`)',
     async (tls) => {
       const node = localNode({});
-      await node.start({ ...config, tls });
+      await node.start({ ...config, tls, clusterSecret: 'sixteen bytes ok' });
       expect(() => node.setTls(issued)).toThrow(expect.objectContaining({ reason: kind }));
     },
   );

@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { memoryStore } from '../../../src/durable/index.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { localNode, startedNode } from '../local-nodes.ts';
+
+const SECRET = 'sixteen bytes ok';
+
+describe('a node without a secret', () => {
+  it.each([{}, { clusterSecret: undefined }])(
+    'listens only on loopback with the options %o, and says so',
+    async (options) => {
+      const warnings: string[] = [];
+      const cluster = localNode({ warn: (message) => warnings.push(message) });
+      await cluster.start({ nodeName: 'a', port: 0, ...options });
+      expect(cluster.getLocalNodeInfo().host).toBe('127.0.0.1');
+      expect(warnings).toEqual([expect.stringContaining('listens only on 127.0.0.1')]);
+    },
+  );
+
+  it.each([
+    [
+      { seeds: '10.0.0.7:4369' },
+      /name the host "10\.0\.0\.7"\. Give all nodes.+host: '0\.0\.0\.0'/,
+    ],
+    [{ seeds: ['localhost:4369', 'orders:4369'] }, /name the host "orders"/],
+    [{ advertiseHost: '10.0.0.7' }, /name the host "10\.0\.0\.7"/],
+    [{ advertiseHost: '10.0.0.7', store: memoryStore() }, /the same clusterSecret.+hex 32`$/],
+    [{ host: '0.0.0.0', clusterSecret: undefined }, /is undefined, so anybody who reaches "0\.0/],
+    [{ host: '127.0.0.1', tls: true }, /tls: true checks nobody's identity/],
+  ])('is refused with the options %o', async (options, reason) => {
+    const cluster = localNode();
+    await expect(cluster.start({ nodeName: 'a', port: 0, ...options })).rejects.toMatchObject({
+      name: 'InvalidClusterConfigError',
+      reason: expect.stringMatching(reason),
+    });
+    expect(cluster.getStatus()).toBe('stopped');
+  });
+});
+
+describe('a secret that is a placeholder', () => {
+  it.each([
+    `\${CHARTMESH_SECRET}`,
+    '$(openssl rand -hex 32)',
+    '%CHARTMESH_SECRET%',
+    '{{ .Values.secret }}',
+    'undefined',
+    '"$CHARTMESH_SECRET"\n',
+  ])('is refused by `start`, also in a list: %j', async (text) => {
+    for (const clusterSecret of [text, [SECRET, text]])
+      await expect(startedNode('a', { clusterSecret })).rejects.toThrow('is a placeholder');
+  });
+
+  it('is refused by `setSecrets`, and the node keeps its secret', async () => {
+    const a = await startedNode('a', { clusterSecret: SECRET });
+    expect(() => a.setSecrets('undefined')).toThrow('is a placeholder');
+    const b = await startedNode('b', { clusterSecret: SECRET, seeds: [a.getLocalNodeId()] });
+    expect(b.getConnectedNodeCount()).toBe(1);
+  });
+});
+
+it.each([undefined, 'undefined'])(
+  'a simulation, which opens no port, accepts the secret %j',
+  async (clusterSecret) => {
+    const sim = createSimulation({ nodes: 2, config: { clusterSecret } });
+    sim.start();
+    await sim.waitForConvergence();
+    expect(sim.node('n1').cluster.getConnectedNodeCount()).toBe(1);
+    await sim.dispose();
+  },
+);

@@ -124,8 +124,8 @@ Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot conne
 `;
 
 /**
- * The usage and the topics of one command, the most specific first. Its own options come last, where
- * they stay on the screen.
+ * The usage and the topics of one command, the most specific first. Its own options come last,
+ * where they stay on the screen.
  */
 export function helpFor(command: string, own: readonly OwnOption[]): string {
   const topics = HELP_TOPICS.filter(({ commands }) => commands?.includes(command) ?? true);

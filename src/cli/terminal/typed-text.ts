@@ -38,8 +38,8 @@ export async function readAll(input: Input | undefined, source: string): Promise
 }
 
 /**
- * Decodes UTF-8 or UTF-16, and removes the byte order mark. Returns null for bytes that are neither.
- * In Windows PowerShell, `>` writes UTF-16, always with such a mark.
+ * Decodes UTF-8 or UTF-16, and removes the byte order mark. Returns null for bytes that are
+ * neither. In Windows PowerShell, `>` writes UTF-16, always with such a mark.
  */
 export function decoded(bytes: Buffer): string | null {
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';

@@ -1,7 +1,7 @@
 /**
- * Rotates secrets and CAs without a nodeDown. A session that was authenticated with an older secret,
- * or with a certificate that is no longer trusted, is renewed within the grace period. A session
- * whose secret or certificate is no longer accepted is closed at the end of that period.
+ * Rotates secrets and CAs without a nodeDown. A session that was authenticated with an older
+ * secret, or with a certificate that is no longer trusted, is renewed within the grace period. A
+ * session whose secret or certificate is no longer accepted is closed at the end of that period.
  */
 
 import type { TrustAnchors } from '../../ports.ts';

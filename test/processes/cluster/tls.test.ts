@@ -96,7 +96,9 @@ describe('a mesh with certificates', () => {
   ];
 
   test.each(cases)('refuses a node with %s, whichever side dials', async (_, tls, reason, why) => {
-    const other = await LocalNode.start(config('other', { tls, ...(tls === true && { clusterSecret: 'sixteen bytes ok' }) }));
+    const other = await LocalNode.start(
+      config('other', { tls, ...(tls === true && { clusterSecret: 'sixteen bytes ok' }) }),
+    );
     let marks = [node.journal.mark, other.journal.mark] as const;
     await expect(other.cluster.connect(node.id)).rejects.toMatchObject({ reason });
     expect(await refusals(node.journal, 'inbound', marks[0])).toMatchObject({

@@ -23,7 +23,7 @@ import type { Session } from './session/session.ts';
 export type HeartbeatParts = Pick<
   NodeParts,
   | ('clock' | 'config' | 'counters' | 'event' | 'peers' | 'random' | 'sessions')
-  | ('damper' | 'dialAddresses' | 'exchange' | 'guestLinks' | 'rotation' | 'seeds')
+  | ('damper' | 'dialAddresses' | 'exchange' | 'guestLinks' | 'revocations' | 'rotation' | 'seeds')
   | ('corroboration' | 'members' | 'pings' | 'fastRedials' | 'renewals' | 'sessionLifecycle')
 >;
 
@@ -185,6 +185,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     this.parts.fastRedials.sweep(now);
     guestLinks?.sweep(now);
     rotation.sweep(now);
+    this.parts.revocations.sweep(now);
     renewals.sweep(now);
     dialAddresses.spread(now);
     exchange.sweep(now);

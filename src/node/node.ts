@@ -30,7 +30,7 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
 export type RunningNode = Pick<
   Core,
   | ('clock' | 'config' | 'nodes' | 'peers' | 'pings' | 'sessionLifecycle' | 'sessions')
-  | ('about' | 'dialAddresses' | 'dialling' | 'nameSync' | 'rotation' | 'seeds')
+  | ('about' | 'dialAddresses' | 'dialling' | 'nameSync' | 'revocations' | 'rotation' | 'seeds')
 >;
 
 const START_REASONS: ReadonlyMap<string, ClusterStartReason> = new Map([

@@ -5,6 +5,7 @@ import type { FastRedials } from './dialling/fast-redials.ts';
 import type { GuestLinks } from './dialling/guest-links.ts';
 import type { PendingPeers } from './dialling/pending-peers.ts';
 import type { Renewals } from './dialling/renewals.ts';
+import type { Revocations } from './dialling/revocations.ts';
 import type { Rotation } from './dialling/rotation.ts';
 import type { Seeds } from './dialling/seeds.ts';
 
@@ -17,6 +18,7 @@ export interface NodeParts extends DialParts {
   readonly pendingPeers: PendingPeers;
   readonly fastRedials: FastRedials;
   readonly renewals: Renewals;
+  readonly revocations: Revocations;
   readonly rotation: Rotation;
   readonly seeds: Seeds;
 }

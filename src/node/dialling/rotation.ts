@@ -1,10 +1,9 @@
 /**
- * Rotates secrets and CAs without a nodeDown. A session that was authenticated with an older
- * secret, or with a certificate that is no longer trusted, is renewed within the grace period. A
- * session whose secret or certificate is no longer accepted is closed at the end of that period.
+ * Rotates secrets without a nodeDown. A session that was authenticated with an older secret is
+ * renewed within the grace period. A session whose secret is no longer accepted is closed at the
+ * end of that period.
  */
 
-import type { TrustAnchors } from '../../ports.ts';
 import { Part } from '../charts/part.ts';
 import type { SecretUse } from '../handshake/secrets.ts';
 import type { Session } from '../session/session.ts';
@@ -48,8 +47,6 @@ export class Rotation extends Part<RotationParts> {
   /** When sessions with a retired secret are closed. Further changes do not extend this time. */
   readonly #closeAt = new WeakMap<Session, number>();
   #changedAt = Number.NEGATIVE_INFINITY;
-  /** Null until the certificates of the start are replaced. */
-  #anchors: TrustAnchors | null = null;
 
   /** Replaces the accepted secrets. All renewals are planned anew. */
   replace(accepted: readonly Uint8Array[]): void {
@@ -60,12 +57,6 @@ export class Rotation extends Part<RotationParts> {
     this.sweep(clock.now());
   }
 
-  /** Replaces the trusted CAs and their revocation lists. */
-  replaceAnchors(anchors: TrustAnchors): void {
-    this.#anchors = anchors;
-    this.sweep(this.parts.clock.now());
-  }
-
   use(): readonly SecretUse[] {
     return this.parts.secrets.use(this.parts.sessions);
   }
@@ -74,22 +65,17 @@ export class Rotation extends Part<RotationParts> {
   sweep(now: number): void {
     const { secrets, sessionLifecycle, sessions } = this.parts;
     for (const session of sessions.all) {
-      const isTrusted = this.#isTrusted(session);
-      if (isTrusted && secrets.isPreferred(session.secretId)) this.#closeAt.delete(session);
-      else if (now >= this.#closingTime(session, now)) {
-        sessionLifecycle.retire(session, isTrusted ? 'secret_retired' : 'certificate_retired');
+      if (secrets.isPreferred(session.secretId)) continue;
+      if (now >= this.#closingTime(session, now)) {
+        sessionLifecycle.retire(session, 'secret_retired');
       } else this.#renewIfDue(session, now);
     }
   }
 
-  #isTrusted(session: Session): boolean {
-    return this.#anchors === null || session.isTrustedBy(this.#anchors);
-  }
-
-  /** When to close a session whose secret or certificate is retired, even during its handshake. */
+  /** When to close a session with a retired secret, even one retired during its handshake. */
   #closingTime(session: Session, now: number): number {
     const { config, random, secrets } = this.parts;
-    if (secrets.accepts(session.secretId) && this.#isTrusted(session)) {
+    if (secrets.accepts(session.secretId)) {
       this.#closeAt.delete(session);
       return Number.POSITIVE_INFINITY;
     }
@@ -103,7 +89,7 @@ export class Rotation extends Part<RotationParts> {
     const { config, renewals, warn } = this.parts;
     const plan = this.#plans.get(session);
     if (plan === undefined) return void this.#plans.set(session, this.#plan(session, now));
-    if (plan.tries >= QUIET_ATTEMPTS && now >= plan.warnAt && this.#isTrusted(session)) {
+    if (plan.tries >= QUIET_ATTEMPTS && now >= plan.warnAt) {
       plan.warnAt = Number.POSITIVE_INFINITY;
       const message = `the link to ${session.peerId} keeps an old secret, because no new link can be opened. Check that one of the two hosts reaches the other, and that both nodes accept the new secret`;
       return warn([{ code: 'CHARTMESH_OLD_SECRET', message }]);
@@ -119,10 +105,7 @@ export class Rotation extends Part<RotationParts> {
     const leftMs = this.#leftMs(session, now);
     // A peer that has dialled since the change prefers this secret, and can dial again. If both
     // sides insisted on their secret, they would replace the link again and again.
-    const isPeersChoice =
-      session.initiator === 'remote' &&
-      session.openedAt > this.#changedAt &&
-      this.#isTrusted(session);
+    const isPeersChoice = session.initiator === 'remote' && session.openedAt > this.#changedAt;
     const headStartMs = isPeersChoice ? Number.POSITIVE_INFINITY : HEAD_START_SHARE * leftMs;
     const waitMs = this.parts.renewals.waitMs(session, headStartMs);
     const renewAt = now + waitMs + (waitMs < leftMs ? this.#spreadMs(leftMs - waitMs) : 0);

@@ -18,7 +18,14 @@ test('invalid shard hand-over messages change no key’s state, and a state in a
   const association = node?.association(sim.node('a').id);
   const [endpoint] = (association && node?.endpoints.of(association)) ?? [];
   const move = (message: unknown) => [KIND.move, 1, pack(message), 0];
-  const state = { type: 'state', shard: 0, key: 'new', bytes: pack('no state'), ageMs: 0 };
+  const state = {
+    type: 'state',
+    shard: 0,
+    key: 'new',
+    bytes: pack('no state'),
+    ageMs: 0,
+    serial: 1,
+  };
   const frames = [
     ...[KIND.returnable, KIND.returned, KIND.flush, KIND.flushed, KIND.move].flatMap((kind) => [
       [kind],

@@ -1,0 +1,42 @@
+/**
+ * Ends the links whose certificate was revoked, or whose CA is no longer trusted. Each is first
+ * renewed, because its peer may have a valid certificate by now, as after a change of the CA.
+ */
+import { FIXED } from '../../limits.ts';
+import type { TrustAnchors } from '../../ports.ts';
+import { Part } from '../charts/part.ts';
+import type { Session } from '../session/session.ts';
+import type { DialParts } from './dialling.ts';
+import type { Renewals } from './renewals.ts';
+
+type Parts = Pick<DialParts, 'clock' | 'config' | 'sessionLifecycle' | 'sessions'> & {
+  readonly renewals: Renewals;
+};
+
+export class Revocations extends Part<Parts> {
+  /** Null until the certificates of the start are replaced. */
+  #anchors: TrustAnchors | null = null;
+  readonly #closeAt = new WeakMap<Session, number>();
+
+  replace(anchors: TrustAnchors): void {
+    this.#anchors = anchors;
+    this.sweep(this.parts.clock.now());
+  }
+
+  /** Also finds a session whose handshake was under way when the anchors were replaced. */
+  sweep(now: number): void {
+    if (this.#anchors === null) return;
+    const { config, renewals, sessionLifecycle, sessions } = this.parts;
+    const graceMs = Math.min(FIXED.certificateGraceMs, config.limits.secretGraceMs);
+    for (const session of sessions.all) {
+      if (session.isTrustedBy(this.#anchors)) {
+        this.#closeAt.delete(session);
+        continue;
+      }
+      const closeAt = this.#closeAt.get(session) ?? now + graceMs;
+      this.#closeAt.set(session, closeAt);
+      if (now >= closeAt) sessionLifecycle.retire(session, 'certificate_retired');
+      else if (!session.isGuest) renewals.begin(session);
+    }
+  }
+}

@@ -67,7 +67,12 @@ export class ReleasedSuite {
     const report = join(this.folder, 'report.json');
     rmSync(report, { force: true });
     const inherited = Object.entries(process.env).filter(([name]) => !/^(VITEST|CI$)/.test(name));
-    const env = { ...Object.fromEntries(inherited), ...variables, CHARTMESH_REPORT: report };
+    const env = {
+      ...Object.fromEntries(inherited),
+      ...variables,
+      NO_COLOR: '1',
+      CHARTMESH_REPORT: report,
+    };
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=quick', ...paths];
     const vitest = new Program(args, { cwd: this.folder, env });
     await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());

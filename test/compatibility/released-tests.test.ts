@@ -31,14 +31,102 @@ const FOLDERS = Object.entries({
  */
 const ALIASES: Record<string, string> = {};
 
-/**
- * Files and tests that fail only because they use an internal that has changed. Each value names
- * that internal.
- */
-const CHANGED_INTERNALS: Record<string, string> = {};
+/** Lists of tests by their reason. An entry is the beginning of `FILE > TEST`, without `test/`. */
+type Lists = Readonly<Record<string, readonly string[]>>;
 
-/** Tests that expect something that the changelog lists as removed or corrected, with reasons. */
-const EXEMPTIONS: Record<string, string> = {};
+/** Tests that fail only because they use an internal that has changed or is gone. */
+const CHANGED_INTERNALS: Lists = {
+  '`GuestNews` always sends `many.values`': [
+    'actors/guests/guest-news.test.ts > a guest that subscribes receives all nodes and their registered names, and then each change',
+    'actors/guests/guest-news.test.ts > updates for a guest with a long queue are skipped, and the guest gets the full state once the queue has drained',
+  ],
+  '`guestConfig` is asynchronous': [
+    'cli/call/arguments.test.ts > seeds and secret come from the arguments, or else from the environment',
+    'cli/call/arguments.test.ts > with the arguments',
+  ],
+  'the reports of nodes no longer have optional fields': [
+    "cli/inspect/findings.test.ts > `doctor` does not report clock skew that the latency of the node's reply can explain",
+    'cli/inspect/findings.test.ts > `doctor` reports clock skew between hosts only above two seconds',
+    'cli/inspect/findings.test.ts > `doctor` reports nodes that run different releases',
+    'cli/inspect/ls.test.ts > `ls` prints "200+" when a store may have more stuck entities than the 200 that it has counted',
+    "cli/inspect/seeing.test.ts > the report of a kind's problems has one line per problem, and none for a feed that keeps up",
+  ],
+  '`cli/inspect/unencrypted-links.ts` is gone': ['cli/inspect/unencrypted-links.test.ts'],
+  '`durationText` has moved to `support/`': [
+    'cli/terminal/printer.test.ts > a duration is printed in the largest unit of which it has at least two, and is parsed from forms such as 1.5h',
+  ],
+  '`json-position.ts` and `json-tokens.ts` are gone, so the errors are those of `JSON.parse`': [
+    'cli/terminal/typing.test.ts > the JSON syntax error',
+    'cli/terminal/typing.test.ts > invalid JSON in a file is reported with the file and the position, and without advice on shells',
+    'cli/terminal/typing.test.ts > an event is refused if it contains an integer that JavaScript would round',
+    'cli/terminal/typing.test.ts > a huge event file',
+  ],
+  '`writeNotice` always writes `extras`': [
+    'sharding/carriers/mesh/notice.test.ts > the notice in which a node announces its shards is run-length encoded',
+  ],
+};
+
+/** Tests that expect something that the changelog lists as removed or corrected. */
+const EXEMPTIONS: Lists = {
+  'Output no longer differs in a pipe': [
+    'cli/help.test.ts > `--help` after a command adds its topics to the summary, and runs nothing',
+    'cli/remedies.test.ts > in a terminal, `ls entities --key-prefix` prints "unknown" for deadlines that it has not read',
+    'cli/inspect/services.test.ts > `ls services` shows waiting and refused calls in a terminal and in JSON, but a pipe keeps its columns',
+    'cli/inspect/services.test.ts > `ls services` shows open streams in a terminal and in JSON, but a pipe keeps its columns',
+  ],
+  '`--strict` fails for overloads and empty groups': [
+    'cli/inspect/services.test.ts > `doctor` calls an overloaded replica overloaded, and exits with 0 even with `--strict`',
+    'cli/inspect/services.test.ts > an empty group that is asked is reported, but never changes an exit code',
+  ],
+  'The names `page`, `ls letters` and `onLife` are removed': [
+    'cli/call/arguments.test.ts > a usage error exits with code 2 and says what is missing, before connecting',
+    'cli/selection/selecting.test.ts > ["ls","letters"] names a kind that it skips because no node serves it',
+    'testing/clock/simulation-schema.test.ts > `createSimulation` throws an error that names the mistake for the options {"weather":"bad"}',
+    'testing/clock/simulation-schema.test.ts > `createSimulation` throws an error that names the mistake for the options {}',
+  ],
+  'Wrong options and repeated filters are refused, and no longer ignored': [
+    'client/connect.test.ts > the browser client never shows an older state after a newer one when the stream',
+    'client/connect.test.ts > the browser client never shows an older state after a newer one when a delayed reply',
+    'client/option-warnings.test.ts',
+    'cli/selection/selecting.test.ts > `ls` with a repeated filter warns, and keeps its exit code',
+    'durable/entities/purge.test.ts > an option that `send` or `forget` ignores is reported once',
+  ],
+  'Nothing is done for nodes before 1.3.0': [
+    'actors/association/reply-overflow.test.ts > a reply with too many values for an earlier release advises upgrading its receiver',
+    'actors/running/actor-facts.test.ts > the failure `no_transition` is encoded so that a node of an older release reads it as `busy`',
+    'durable/entities/lease.test.ts > while the cluster has a node of an earlier release',
+  ],
+  'A wrapper of a store must forward all methods, and `keepHistory` is removed': [
+    'durable/entities/history.test.ts > a history ends with an entity that forgetAfterMs removes',
+    "durable/entities/lost-replies.test.ts > an ask fails with `delivered: 'maybe'` if the only serving node crashes right after storing the event",
+  ],
+  '`retry` always resolves to a boolean': [
+    'durable/entities/inbox.test.ts > messages wait for a halted receiver, and run before asks made after its retry',
+  ],
+  'Only the form without `defineKind` had snapshots without `revision`': [
+    'cli/call/secrets.test.ts > `watch` with the flags',
+    'durable/entities/live.test.ts > an ask with the option `expect` is also refused by a finished entity that does not use `defineKind`',
+    'durable/entities/refused-records.test.ts > a stored state of another version is shown as',
+  ],
+  'Only that form created an entity for an event without a transition': [
+    'cli/inspect/no-effect.test.ts > `send` warns if it creates an entity whose machine does not have the event, and is silent for a handled event',
+    "cli/inspect/show.test.ts > `show` prints the attempts of an entity's steps, and the entity whose reply it waits for",
+    'durable/entities/inbox.test.ts > a first message that only a later state handles creates the entity, and becomes a dead letter',
+    'durable/entities/lost-work.test.ts > a first event',
+    'durable/entities/lost-work.test.ts > when a machine finishes as soon as it starts, the event that creates its entity',
+  ],
+  'Only that form answered asks to a finished entity with its output': [
+    'cli/inspect/no-effect.test.ts > the command ["ask","orders/sent","pay"], which has no effect, prints a warning, and fails only with `--strict`',
+    'durable/entities/inbox.test.ts > messages for a finished entity are dead letters, and an ask gets its output',
+    'durable/entities/one-order.test.ts > a machine that finishes at its start gives each ask its output',
+    'durable/entities/lost-work.test.ts > sent by ask as',
+    'durable/entities/lost-work.test.ts > asked with the options',
+  ],
+  'Only that form stored the `replyTo` of a whole event': [
+    'durable/entities/inbox.test.ts > a request that is nested in messages stays open for days until one receiver answers, although another receiver ignores it',
+    'durable/entities/one-order.test.ts > an ask whose event is stored but never answered is not retryable, and its error says where the context holds the `replyTo`',
+  ],
+};
 
 /**
  * Files that assume that a millisecond passes between two reads of the clock. On a fast host they
@@ -62,11 +150,13 @@ describeLastRelease('the tests of release', () => {
       for (const file of NEED_TICKS) rmSync(join(suite.folder, file));
       const prefix = `test/${folder}/`;
       const { passed, failures } = await suite.run([prefix]);
-      const listed = Object.keys({ ...CHANGED_INTERNALS, ...EXEMPTIONS }).filter((id) =>
-        id.startsWith(prefix),
+      const listed = Object.values({ ...CHANGED_INTERNALS, ...EXEMPTIONS })
+        .flatMap((starts) => starts.map((start) => `test/${start}`))
+        .filter((start) => start.startsWith(prefix));
+      expect(failures.filter(({ id }) => !listed.some((start) => id.startsWith(start)))).toEqual(
+        [],
       );
-      expect(failures.filter(({ id }) => !listed.includes(id))).toEqual([]);
-      const stale = listed.filter((id) => !failures.some((failure) => failure.id === id));
+      const stale = listed.filter((start) => !failures.some(({ id }) => id.startsWith(start)));
       expect(stale, 'these pass, so remove them from their list').toEqual([]);
       expect(passed).toBeGreaterThan(least);
     },

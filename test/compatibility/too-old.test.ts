@@ -150,7 +150,9 @@ for (const release of [OLD, '0.3.0'] as const) {
           expect(await today.run(({ cluster }) => cluster.ready().isReady)).toBe(false);
           expect(await addToAll(old)).toEqual(['fulfilled']);
           if (release === '0.3.0') {
-            expect(await today.call(({ troubles }) => troubles.join())).toMatch(/old@.*0\.3\.0/);
+            await expect
+              .poll(() => today.call(({ troubles }) => troubles.join()))
+              .toMatch(/old@.*0\.3\.0/);
             await expect(today.call(({ migrate }) => migrate())).rejects.toThrow(/old@.*0\.3\.0/);
           }
           expect(site.effects().map(({ build }) => build)).toEqual(Array(40).fill(release));

@@ -14,6 +14,14 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
   [/^typeOf\(entities\(Cluster, \{ name: 'rooms', machine: room, store .*/gm, 'void store;'],
   [/^entities\(Cluster, (\{\n {2}\.\.\.second,\n) {2}store,/gm, 'defineKind($1'],
   ['src/durable/index.ts', 'test/durable-upgraded.ts'],
+  [/\b(\w+)\.ifFailed!\(/g, 'ifFailed($1, '],
+  [
+    /^import \{(.*) rooms \} from '(.*)\/entries\/sharding\.ts';/gm,
+    "import {$1 } from '$2/sharding/index.ts'; import { rooms } from '$2/rooms/index.ts';",
+  ],
+  // These internals have only been renamed.
+  ['import { SERVICE } from', 'import { SYSTEM_ACTOR as SERVICE } from'],
+  ['sendToService', 'sendToSystem'],
 ];
 
 /** The parts of messages that released tests expect, each with today's wording. */

@@ -38,7 +38,6 @@ type Lists = Readonly<Record<string, readonly string[]>>;
 const CHANGED_INTERNALS: Lists = {
   '`GuestNews` always sends `many.values`': [
     'actors/guests/guest-news.test.ts > a guest that subscribes receives all nodes and their registered names, and then each change',
-    'actors/guests/guest-news.test.ts > updates for a guest with a long queue are skipped, and the guest gets the full state once the queue has drained',
   ],
   '`guestConfig` is asynchronous': [
     'cli/call/arguments.test.ts > seeds and secret come from the arguments, or else from the environment',
@@ -60,6 +59,9 @@ const CHANGED_INTERNALS: Lists = {
     'cli/terminal/typing.test.ts > invalid JSON in a file is reported with the file and the position, and without advice on shells',
     'cli/terminal/typing.test.ts > an event is refused if it contains an integer that JavaScript would round',
     'cli/terminal/typing.test.ts > a huge event file',
+  ],
+  'a frame with a state must have its `serial`': [
+    'sharding/carriers/mesh/move-frames.test.ts > invalid shard hand-over messages',
   ],
   '`writeNotice` always writes `extras`': [
     'sharding/carriers/mesh/notice.test.ts > the notice in which a node announces its shards is run-length encoded',

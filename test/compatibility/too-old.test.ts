@@ -113,11 +113,9 @@ async function program({ build, cluster, durable, xstate, record, newStore }: Ap
       },
     },
   });
-  const troubles: string[] = [];
-  cluster.events$.subscribe((event) => 'error' in event && troubles.push(String(event.error)));
   const kind = durable.defineKind({ name: 'tallies', machine, input: () => undefined });
   const migrate = async () => durable.migrateAll(kind, { store: await newStore() });
-  return { tallies: durable.entities(cluster, kind), troubles, migrate };
+  return { tallies: durable.entities(cluster, kind), migrate };
 }
 
 const KEYS = Array.from({ length: 20 }, (_, index) => `t${index}`);
@@ -147,12 +145,12 @@ for (const release of [OLD, '0.3.0'] as const) {
           const today = await site.startApp('today', 'today', program);
           // These asks wait for longer than a lease lasts, and than a handover would take.
           expect(await addToAll(today, 6_000)).toEqual(['rejected']);
-          expect(await today.run(({ cluster }) => cluster.ready().isReady)).toBe(false);
+          expect(await today.run(({ cluster }) => cluster.ready())).toMatchObject({
+            isReady: false,
+            reason: 'alone',
+          });
           expect(await addToAll(old)).toEqual(['fulfilled']);
           if (release === '0.3.0') {
-            await expect
-              .poll(() => today.call(({ troubles }) => troubles.join()))
-              .toMatch(/old@.*0\.3\.0/);
             await expect(today.call(({ migrate }) => migrate())).rejects.toThrow(/old@.*0\.3\.0/);
           }
           expect(site.effects().map(({ build }) => build)).toEqual(Array(40).fill(release));

@@ -1,8 +1,13 @@
 /** The options of `consoleHandler`, and their checks. */
+
 import { InvalidConsoleOptionError } from '../errors/console.ts';
-import { unknownName } from '../errors/unknown-name.ts';
-import { preview } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
+import {
+  A_FUNCTION,
+  A_STRING,
+  optionProblem,
+  required,
+  withMethods,
+} from '../errors/option-rules.ts';
 import type { Logger } from '../ports.ts';
 import type { ConsoleUser } from './access/user.ts';
 
@@ -36,19 +41,14 @@ const BASE_PATH = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*\/?$/;
 
 /** @throws InvalidConsoleOptionError */
 export function checkOptions(options: unknown): void {
-  const fields = fieldsOf(options);
-  const problem = unknownName(Object.keys(fields), ['basePath', 'user', 'title', 'logger']);
+  const problem = optionProblem(options, {
+    basePath: required([
+      (value) => typeof value === 'string' && BASE_PATH.test(value),
+      "a path such as '/ops', of letters, digits and . _ ~ -",
+    ]),
+    user: required([A_FUNCTION[0], 'a function that returns the user, or null']),
+    title: A_STRING,
+    logger: withMethods(['info', 'error'], 'an object with the methods info and error'),
+  });
   if (problem !== null) throw new InvalidConsoleOptionError(problem);
-  const { basePath, user, title = '', logger } = fields;
-  const must = (name: string, rule: string) =>
-    new InvalidConsoleOptionError(`\`${name}\` must be ${rule}, got ${preview(fields[name])}`);
-  if (typeof basePath !== 'string' || !BASE_PATH.test(basePath)) {
-    throw must('basePath', "a path such as '/ops', of letters, digits and . _ ~ -");
-  }
-  if (typeof user !== 'function') throw must('user', 'a function that returns the user, or null');
-  if (typeof title !== 'string') throw must('title', 'a string');
-  const { info, error } = fieldsOf(logger);
-  if (logger !== undefined && (typeof info !== 'function' || typeof error !== 'function')) {
-    throw must('logger', 'an object with the methods info and error');
-  }
 }

@@ -1,11 +1,11 @@
 /** Checks the arguments of `repair` and `reopen`. Each check throws `InvalidEntityOptionError`. */
 import { Walk } from '../codec/walk.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { type OptionRules, optionProblem } from '../errors/option-rules.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { HIDDEN } from '../redaction/redaction.ts';
-import { type OptionRules, optionProblem } from './option-rules.ts';
 
 /**
  * The key of a private option of `retry` and `repair`, whose value is an array. If the call

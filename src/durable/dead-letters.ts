@@ -2,9 +2,10 @@
  * The calls that list, resend and discard the dead letters of a kind: the messages that its
  * entities have refused. They work on any node or guest (client).
  */
+
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
-import { unknownName } from '../errors/unknown-name.ts';
+import { optionProblem } from '../errors/option-rules.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
@@ -98,10 +99,7 @@ export function deadLetterCalls({ router }: ClusterEntities, kind: string): Dead
 }
 
 function pageIn(page: DeadLetterPage): DeadLetterPage {
-  const isObject = typeof page === 'object' && page !== null;
-  const problem = isObject
-    ? unknownName(Object.keys(page), ['key', 'after', 'limit'])
-    : `the paging options must be an object, got ${preview(page)}`;
+  const problem = optionProblem(page, {}, ['key', 'after', 'limit']);
   if (problem === null) return page;
   throw new InvalidEntityOptionError(problem);
 }

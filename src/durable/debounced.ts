@@ -1,4 +1,5 @@
 /** Implements `debounced`: it checks options and events, and defines the kind of the keys. */
+
 import type {
   AnyActorRef,
   EventObject,
@@ -9,7 +10,7 @@ import type {
 } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
-import { unknownName } from '../errors/unknown-name.ts';
+import { optionProblem } from '../errors/option-rules.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
@@ -162,13 +163,12 @@ export function debounced(job: AnyKind, options: DebounceOptions = {}): object {
 }
 
 function checkedOptions(options: DebounceOptions) {
-  if (typeof options !== 'object' || options === null || Array.isArray(options))
-    refuse(`the options must be an object such as { quietMs: 5000 }, got ${preview(options)}`);
-  const unknown = unknownName(Object.keys(options), ['quietMs', 'maxWaitMs']);
-  if (unknown) refuse(unknown);
+  const isQuietMs = (value: unknown) =>
+    typeof value === 'number' && value >= 0 && value <= DURABLE.maxKeptMs;
+  const rules = { quietMs: [isQuietMs, `a number from 0 to ${DURABLE.maxKeptMs}`] } as const;
+  const problem = optionProblem(options, rules, ['maxWaitMs']);
+  if (problem !== null) refuse(problem);
   const { quietMs = 0 } = options;
-  if (!(typeof quietMs === 'number' && quietMs >= 0 && quietMs <= DURABLE.maxKeptMs))
-    refuse(`quietMs must be a number from 0 to ${DURABLE.maxKeptMs}, got ${preview(quietMs)}`);
   const { maxWaitMs = 10 * quietMs } = options;
   if (!(typeof maxWaitMs === 'number' && maxWaitMs >= quietMs))
     refuse(

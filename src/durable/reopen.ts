@@ -2,6 +2,7 @@
 
 import type { AskOptions } from '../actors/association/association.ts';
 import { copyOfMessage } from '../codec/copy.ts';
+import type { OptionRules } from '../errors/option-rules.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
 import { checkOptions, checkPlaceholders } from './command-options.ts';
@@ -9,7 +10,6 @@ import type { ReopenAnswer } from './entity/commands/reopen.ts';
 import type { ReopenPlan } from './entity/commands/reopen-plan.ts';
 import { checkBy, checkKey } from './entity/kind/checked-strings.ts';
 import { isName } from './entity/requests/reopen-request.ts';
-import type { OptionRules } from './option-rules.ts';
 import { ReopenError } from './reopen-error.ts';
 import type { RepairChanges } from './repair.ts';
 import type { Router } from './routing/router.ts';

@@ -2,10 +2,11 @@
  * Gauges for the problems of the kinds that this node serves, such as halted entities. They are
  * counted in the store, and so cover the entities of all nodes.
  */
-import { atMost } from '../durable/support/timers.ts';
+
 import type { Inventory } from '../inventory/inventory.ts';
 import type { StoredInstances, StoredTrouble } from '../inventory/stored.ts';
 import type { Clock } from '../ports.ts';
+import { atMost } from '../support/timers.ts';
 import type { MetricName } from './catalog.ts';
 import { below, type Report } from './machines.ts';
 

@@ -1,10 +1,11 @@
 /** Turns the items of a stream into server-sent events, at the pace of the client. */
-import { doneWithin } from '../actors/association/planned.ts';
+
 import { emptiedByJson } from '../client/json.ts';
 import { preview } from '../errors.ts';
 import { WEB, WEB_LIMITS } from '../limits/web.ts';
 import type { Clock, Timer } from '../ports.ts';
 import type { ItemSource } from '../services/item-source.ts';
+import { doneWithin } from '../support/timers.ts';
 import type { FrameSink, FrameSource } from './exchange.ts';
 
 /** The clients of language models skip `[DONE]`, and fail at any other data that is not JSON. */

@@ -1,6 +1,7 @@
 import { isThenable } from '../codec/realm.ts';
 import { ClusterError } from '../errors.ts';
-import type { Clock, Timer } from '../ports.ts';
+import type { Clock } from '../ports.ts';
+import { doneWithin } from '../support/timers.ts';
 
 /**
  * The application's function `caller`, or a schema, has not returned in time. The client then
@@ -36,9 +37,7 @@ export async function inTime<T>(
   backlogMs?: () => number,
 ): Promise<T> {
   if (!isThenable(result)) return result;
-  let timer: Timer;
-  const late = new Promise<never>((_, reject) => {
-    timer = clock.setTimeout(() => reject(new LateError(what, askMs, backlogMs?.())), askMs);
-  });
-  return Promise.race([result, late]).finally(() => clock.clearTimeout(timer));
+  const work = Promise.resolve(result);
+  if (await doneWithin(askMs, work, clock)) return work;
+  throw new LateError(what, askMs, backlogMs?.());
 }

@@ -1,5 +1,7 @@
 /** The options of `web`, and their checks. */
+
 import { otherCopyProblem } from '../errors/copies.ts';
+import { A_FUNCTION, type OptionRules, optionProblem, required } from '../errors/option-rules.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
@@ -75,11 +77,14 @@ export interface Settings {
 
 /** @throws InvalidWebOptionError */
 export function settingsOf(options: unknown): Settings {
-  checkNames(options, ['caller', 'kinds', 'origins', 'limits', 'onError'], 'an option');
-  const { caller, kinds, origins = [], limits, onError = caller } = fieldsOf(options);
-  if (typeof caller !== 'function') throw wrong('`caller` must be a function');
-  if (typeof onError !== 'function') throw wrong('`onError` must be a function');
-  if (!Array.isArray(origins)) throw wrong('`origins` must be an array');
+  const rules: OptionRules = {
+    caller: required(A_FUNCTION),
+    origins: [Array.isArray, 'an array'],
+    onError: A_FUNCTION,
+  };
+  const problem = optionProblem(options, rules, ['kinds', 'limits']);
+  if (problem !== null) throw wrong(problem);
+  const { kinds, origins = [], limits } = options as WebOptions<unknown, unknown>;
   const exposures = new Map(Object.entries(fieldsOf(kinds)).map(kindOf));
   const [first] = exposures.values();
   if (!first) throw wrong('`kinds` must have at least one result of expose()');

@@ -2,7 +2,7 @@
  * Reports to each room or entity which callers are present through this handler. The report is an
  * event, which the machine's `trackPresence` action handles.
  */
-import { doneWithin } from '../actors/association/planned.ts';
+
 import { siteOf } from '../errors/throw-site.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
@@ -10,6 +10,7 @@ import { PRESENCE } from '../limits/presence.ts';
 import type { Timer } from '../ports.ts';
 import { isStopping } from '../sharding/live/live-kind.ts';
 import { PRESENCE_EVENT } from '../sharding/live/presence-event.ts';
+import { doneWithin } from '../support/timers.ts';
 import type { Exposure } from './expose.ts';
 
 class PresenceLimitError extends ClusterError {

@@ -1,4 +1,4 @@
-/** Helpers that coalesce repeated requests into one scheduled call, and a timeout for promises. */
+/** Helpers that coalesce repeated requests into one scheduled call. */
 import type { Clock, Timer } from '../../ports.ts';
 
 /** Returns a function that schedules one call of `run` for the end of the current tick. */
@@ -39,20 +39,4 @@ export function pauseBefore(run: () => void, clock: Clock, delayMs: number): Pau
     },
     stop: () => clock.clearTimeout(timer),
   };
-}
-
-/**
- * Resolves to true when `work` resolves, or to false on timeout. Rejects if `work` rejects first.
- */
-export function doneWithin(
-  limitMs: number,
-  work: Promise<unknown>,
-  clock: Clock,
-): Promise<boolean> {
-  return new Promise((resolve, reject: (error: unknown) => void) => {
-    const timer = clock.setTimeout(() => resolve(false), limitMs);
-    const clear = () => clock.clearTimeout(timer);
-    work.then(clear, clear);
-    work.then(() => resolve(true), reject);
-  });
 }

@@ -10,10 +10,10 @@
 
 import { kept } from '../../codec/byte-strings.ts';
 import type { Timer } from '../../ports.ts';
+import { doneWithin } from '../../support/timers.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
 import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
-import { doneWithin } from '../association/planned.ts';
 import {
   type AskHandlers,
   NodePart,

@@ -1,6 +1,7 @@
 /** Registered behaviors. Any node can start actors from them by name. */
 
 import { BehaviorAlreadyRegisteredError, InvalidBehaviorError } from '../../errors/actors.ts';
+import { type OptionRules, optionProblem } from '../../errors/option-rules.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { refuseXState6 } from '../../xstate/unsupported.ts';
@@ -88,30 +89,27 @@ export interface KnownOptions {
   readonly restart: RestartPolicy;
 }
 
-const OPTIONS = ['schema', 'restart'];
+const RULES: OptionRules = {
+  schema: [
+    (value) => value === null || isSchema(value),
+    'an implementation of Standard Schema v1 (https://standardschema.dev)',
+  ],
+  restart: [(value) => typeof value === 'object' && value !== null, 'an object'],
+};
 const RESTART_OPTIONS = Object.keys(RESTART_DEFAULTS);
 
 /** @throws InvalidBehaviorError */
 function checkOptions(behavior: string, options: BehaviorOptions): KnownOptions {
   const refuse = (reason: string) => new InvalidBehaviorError(behavior, reason);
-  if (!isRecord(options)) throw refuse(`the options must be an object, got ${preview(options)}`);
+  const fault = optionProblem(options, RULES);
+  if (fault !== null) throw refuse(fault);
   const { schema = null, restart: given = {} } = options;
-  if (!isRecord(given)) throw refuse(`restart must be an object, got ${preview(given)}`);
-  const unknown =
-    unknownName(Object.keys(options), OPTIONS) ??
-    unknownName(Object.keys(given), RESTART_OPTIONS, 'restart option');
+  const unknown = unknownName(Object.keys(given), RESTART_OPTIONS, 'restart option');
   if (unknown !== null) throw refuse(unknown);
-  if (schema !== null && !isSchema(schema)) {
-    throw refuse('schema must implement Standard Schema v1 (https://standardschema.dev)');
-  }
   // Drop undefined fields, so that their defaults apply.
   const set = Object.entries(given).filter(([, value]) => value !== undefined);
   const restart: RestartPolicy = { ...RESTART_DEFAULTS, ...Object.fromEntries(set) };
   const problem = restartProblem(restart);
   if (problem !== null) throw refuse(`restart.${problem}`);
   return { schema, restart };
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }

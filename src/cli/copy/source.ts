@@ -4,9 +4,9 @@ import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver.ts';
 import { openFailureOf } from '../../durable/store/sqlite/failure.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
-import { pause } from '../../durable/support/timers.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { CopyError } from './copy-error.ts';
 
 const LOOK_MS = 200;

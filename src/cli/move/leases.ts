@@ -1,9 +1,9 @@
 /** Ensures that no node serves the moved kind from a database, and that no node can start to. */
 import { leaseMsOf } from '../../durable/ownership/lease.ts';
 import type { Served } from '../../durable/store/served.ts';
-import { pause } from '../../durable/support/timers.ts';
 import { preview } from '../../errors.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { Database } from './database.ts';
 import { type Mark, swapMark } from './marks.ts';
 import { MoveError } from './move-error.ts';

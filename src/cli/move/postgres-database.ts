@@ -4,9 +4,9 @@
  */
 import { quoted } from '../../durable/store/postgres/connections.ts';
 import { stateOf } from '../../durable/store/postgres/failure.ts';
-import { pause } from '../../durable/support/timers.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { SourceRow } from '../copy/source.ts';
 import {
   COLUMNS,

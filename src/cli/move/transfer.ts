@@ -6,10 +6,10 @@
 import { randomId } from '../../durable/store/entity-store.ts';
 import { originOf } from '../../durable/store/move-marks.ts';
 import { stateOf } from '../../durable/store/postgres/failure.ts';
-import { pause } from '../../durable/support/timers.ts';
 import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock, Random } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { SourceRow } from '../copy/source.ts';
 import { Arrival, withoutPostReceipts } from './arrival.ts';
 import type { Part } from './database.ts';

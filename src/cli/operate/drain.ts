@@ -1,9 +1,9 @@
 import { timeLimitMs } from '../../actors/association/deadlines.ts';
-import { doneWithin } from '../../actors/association/planned.ts';
 import type { LocalCluster } from '../../api/cluster.ts';
 import { ClusterError } from '../../errors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
+import { doneWithin } from '../../support/timers.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Command } from '../call/call.ts';
 import { kindOfMachine } from '../call/kind-names.ts';

@@ -3,8 +3,8 @@
  * empty list.
  */
 
-import { atMost } from '../../durable/support/timers.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
+import { atMost } from '../../support/timers.ts';
 import { titleOf } from '../problems/sentences.ts';
 import { type Call, totalOf } from './call.ts';
 import { NO_WORKER, type Scene } from './world.ts';

@@ -1,6 +1,7 @@
 /** Keeps the last result of a read that may take longer than a poll can wait. */
-import { atMost } from '../../durable/support/timers.ts';
+
 import type { Clock } from '../../ports.ts';
+import { atMost } from '../../support/timers.ts';
 
 /**
  * The longest time that a poll waits for a read, so that a frozen node or a slow store does not

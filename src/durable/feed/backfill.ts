@@ -6,9 +6,9 @@ import { FeedError } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { BACKFILLS } from '../../limits/transitions.ts';
 import type { Clock, Random } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { feedKindOf } from '../record/transition-entry.ts';
 import { randomId } from '../store/entity-store.ts';
-import { pause } from '../support/timers.ts';
 import type { BackfillReport, Portion, PortionRequest } from './backfill-portion.ts';
 
 export interface BackfillOptions {

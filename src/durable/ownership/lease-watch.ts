@@ -1,7 +1,7 @@
 /** Lets a process that has no lease of its own find out whether other nodes are running. */
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { LeaseId, LeaseRow, StoreSession } from '../store/entity-store.ts';
-import { pause } from '../support/timers.ts';
 import { leaseMsOf } from './lease.ts';
 
 /**

@@ -3,8 +3,8 @@
  * record yet, so a search of the records would miss them.
  */
 import { LISTS } from '../../limits/durable.ts';
+import { pause } from '../../support/timers.ts';
 import type { InboxSearch, Searches } from '../store/search.ts';
-import { pause } from '../support/timers.ts';
 import { type CheckedFilter, checkFilter } from './filter.ts';
 import type { SearchHost } from './search-plan.ts';
 

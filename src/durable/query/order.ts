@@ -5,11 +5,11 @@
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits/durable.ts';
+import { pause } from '../../support/timers.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { prefixOf, SORTABLE_LENGTH, type Sort, sortable } from '../entity/kind/sorted-fields.ts';
 import { byValue, compareStrings } from '../store/comparators.ts';
 import type { Conditions, Fields, FoundKey, SortEntry } from '../store/search.ts';
-import { pause } from '../support/timers.ts';
 import type { CheckedFilter } from './filter.ts';
 import { type SearchHost, search } from './search-plan.ts';
 

@@ -6,9 +6,9 @@
  */
 import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { Conditions, Found, IndexName, Searches } from '../store/search.ts';
 import { isWhole } from '../store/search-sql.ts';
-import { pause } from '../support/timers.ts';
 
 export interface SearchHost {
   readonly store: Pick<Searches, 'find'>;

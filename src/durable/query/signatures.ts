@@ -20,10 +20,10 @@ import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { readOf } from '../entity/kind/read-of.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { type SignatureNote, type SignatureNotes, schemaSignature } from '../store/search.ts';
-import { pause } from '../support/timers.ts';
 
 export interface Signature {
   readonly version: number;

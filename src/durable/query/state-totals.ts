@@ -7,11 +7,11 @@
  */
 import type { StateValue } from 'xstate';
 import { LISTS } from '../../limits/durable.ts';
+import { pause } from '../../support/timers.ts';
 import { isExcused } from '../record/due-times.ts';
 import type { KindTotals, StateTotal } from '../store/entity-store.ts';
 import { type Conditions, type SinceSearch, stateGroupId } from '../store/search.ts';
 import type { StuckCount, StuckQuery } from '../store/statistics.ts';
-import { pause } from '../support/timers.ts';
 import type { ListHost } from './listing.ts';
 import { search } from './search-plan.ts';
 import {

@@ -9,9 +9,10 @@
  * backlog of them would make the delays of other entities fire late.
  */
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
-import { backoffMs, pause } from '../support/timers.ts';
+import { backoffMs } from '../support/timers.ts';
 
 /** The maximum number of entities that one statement of a scan returns. */
 const PAGE = 5_000;

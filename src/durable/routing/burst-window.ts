@@ -16,8 +16,8 @@ import { Deadlines } from '../../actors/association/deadlines.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { atMost } from '../../support/timers.ts';
 import { Deferred } from '../support/deferred.ts';
-import { atMost } from '../support/timers.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
 
 /**

@@ -10,13 +10,14 @@ import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE, LISTS } from '../../limits/durable.ts';
 import type { Clock, Random } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import type { Poster } from '../inbox/poster.ts';
 import { isLimitName } from '../machine/limit.ts';
 import { changeStoredLimit } from '../permits/limit-queries.ts';
 import { countDirectly } from '../query/direct-count.ts';
 import type { CheckedFilter } from '../query/filter.ts';
 import type { Routes } from '../routing/routes.ts';
-import { backoffMs, pause } from '../support/timers.ts';
+import { backoffMs } from '../support/timers.ts';
 
 const GUEST = {
   text: 'no node uses this limit now, so none can check `guestsMayManage`',

@@ -6,6 +6,7 @@
 import { MessagesWaitError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { forwardAll } from '../inbox/forwarding.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import {
@@ -15,7 +16,7 @@ import {
   wasMovedHere,
   wrongStoreError,
 } from '../store/move-marks.ts';
-import { Alarm, pause } from '../support/timers.ts';
+import { Alarm } from '../support/timers.ts';
 
 /** The interval between polls doubles while nothing waits, as that of `InboxPoll` does. */
 const MIN_INTERVAL_MS = 500;

@@ -5,8 +5,8 @@
  */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 import { type MoveMark, type MoveSession, movedError } from '../store/move-marks.ts';
-import { pause } from '../support/timers.ts';
 
 /** Delay between attempts to read the marks from an unavailable store. */
 const RETRY_MS = 500;

@@ -1,23 +1,5 @@
 import type { Clock, Timer } from '../../ports.ts';
 
-export function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimeout(resolve, ms);
-  });
-}
-
-/** Resolves when `work` has settled, or after `ms` at the latest. It never rejects. */
-export function atMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.setTimeout(resolve, ms);
-    const over = () => {
-      clock.clearTimeout(timer);
-      resolve();
-    };
-    work.then(over, over);
-  });
-}
-
 /** A one-shot timer that can be rescheduled. */
 export class Alarm {
   readonly #clock: Clock;

@@ -4,8 +4,9 @@
  * owner runs the event only if the state still matches. So an event cannot run after another one
  * has changed the state that allowed it.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { StateValue } from 'xstate';
-import { fieldsOf, isPlain } from '../../fields.ts';
+import { fieldsOf } from '../../fields.ts';
 
 /** Every field that is present must match the entity's current state. */
 export interface Expected {
@@ -60,7 +61,7 @@ export function holds(
   try {
     return (
       (status === undefined || status === snapshot.status) &&
-      (value === undefined || isSameValue(value, snapshot.value)) &&
+      (value === undefined || isDeepStrictEqual(value, snapshot.value)) &&
       (wholeContext === undefined || isSame(wholeContext, snapshot.context)) &&
       Object.entries(context ?? {}).every(([name, seen]) =>
         isSame(seen, fieldsOf(snapshot.context)[name]),
@@ -70,13 +71,4 @@ export function holds(
     // A value that cannot be encoded as a message cannot be what the caller saw.
     return false;
   }
-}
-
-/** Compares two state values. The order of parallel regions has no meaning. */
-function isSameValue(a: unknown, b: unknown): boolean {
-  if (!isPlain(a) || !isPlain(b)) return a === b;
-  const names = Object.keys(a);
-  return (
-    names.length === Object.keys(b).length && names.every((name) => isSameValue(a[name], b[name]))
-  );
 }

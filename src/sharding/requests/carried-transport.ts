@@ -1,6 +1,5 @@
 /** The rules of all transports, on top of a carrier. The carrier only moves frames. */
 
-import { doneWithin } from '../../actors/association/planned.ts';
 import type { OpenWork } from '../../actors/moving/departures.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import {
@@ -10,6 +9,7 @@ import {
 } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
+import { doneWithin } from '../../support/timers.ts';
 import { systemClock } from '../../system/clock.ts';
 import { Envelope, type EnvelopeInit } from '../envelope/envelope.ts';
 import { checkShard } from '../shards/hash.ts';

@@ -3,8 +3,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { pause } from '../../../src/durable/support/timers.ts';
 import type { Clock } from '../../../src/ports.ts';
+import { pause } from '../../../src/support/timers.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { upTo } from './entity-nodes.ts';
 

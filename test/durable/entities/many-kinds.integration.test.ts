@@ -3,9 +3,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type AnyStateMachine, createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { pause } from '../../../src/durable/support/timers.ts';
 import { limit, sequence } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { pause } from '../../../src/support/timers.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, repeated, startJobs } from './jobs.ts';
 

@@ -1,8 +1,8 @@
 /** `cluster.ready()` of a node that serves entities. */
 import { expect, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
-import { pause } from '../../../src/durable/support/timers.ts';
 import type { Clock } from '../../../src/ports.ts';
+import { pause } from '../../../src/support/timers.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 

@@ -1,7 +1,7 @@
 import { assign, fromPromise, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { invocationKey } from '../../../src/durable/index.ts';
-import { pause } from '../../../src/durable/support/timers.ts';
+import { pause } from '../../../src/support/timers.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 

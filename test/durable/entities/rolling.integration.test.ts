@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { pause } from '../../../src/durable/support/timers.ts';
+import { pause } from '../../../src/support/timers.ts';
 import { handOver, KEYS, orderMachine, stops } from './rolling.fixtures.ts';
 import { Service } from './service.ts';
 

@@ -5,6 +5,7 @@
 
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits/durable.ts';
+import { pause } from '../../../support/timers.ts';
 import type { Receipt } from '../../executor/asks.ts';
 import type { Written } from '../../executor/written.ts';
 import { deferredQueueOf } from '../../record/deferred-queue.ts';
@@ -24,7 +25,7 @@ import {
   type Tag,
   type WriteRequest,
 } from '../../store/entity-store.ts';
-import { backoffMs, pause } from '../../support/timers.ts';
+import { backoffMs } from '../../support/timers.ts';
 import type { EntityAssignment, EntityHost } from '../host/entity-host.ts';
 import { deadlineOf, expiryNow } from '../host/expiry.ts';
 import { fieldsFrom, indexChanges, leasesWithSignature } from '../kind/indexed-fields.ts';

@@ -1,6 +1,6 @@
-import { doneWithin } from '../../../actors/association/planned.ts';
 import { TransportDownError } from '../../../errors/sharding.ts';
 import type { Clock } from '../../../ports.ts';
+import { doneWithin } from '../../../support/timers.ts';
 import type { NatsConnection, NatsMessage } from './connection.ts';
 import type { ExtrasHeader } from './frame.ts';
 

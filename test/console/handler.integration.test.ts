@@ -367,11 +367,11 @@ describe('the options of `consoleHandler`:', () => {
   const valid = { basePath: '/ops', user: () => null };
 
   test.each([
-    [{ user: undefined }, '`user` must be a function that returns the user, or null'],
-    [{ basePath: 'ops' }, "`basePath` must be a path such as '/ops'"],
-    [{ basePath: '/"><script>' }, "`basePath` must be a path such as '/ops'"],
-    [{ basePath: '//other.test' }, "`basePath` must be a path such as '/ops'"],
-    [{ logger: {} }, '`logger` must be an object with the methods info and error'],
+    [{ user: undefined }, 'user must be a function that returns the user, or null'],
+    [{ basePath: 'ops' }, "basePath must be a path such as '/ops'"],
+    [{ basePath: '/"><script>' }, "basePath must be a path such as '/ops'"],
+    [{ basePath: '//other.test' }, "basePath must be a path such as '/ops'"],
+    [{ logger: {} }, 'logger must be an object with the methods info and error'],
     [{ users: () => null }, 'users'],
   ])('the invalid value %j is refused', (changes, text) => {
     const options = { ...valid, ...changes } as ConsoleOptions;

@@ -22,12 +22,13 @@ export async function expiredLeases(
   { store, clock }: { readonly store: StoreSession; readonly clock: Clock },
   isChosen: (row: LeaseRow) => boolean,
   refusal: (running: LeaseRow) => Error,
+  durationMsOf: (row: LeaseRow) => number = leaseMsOf,
 ): Promise<readonly LeaseRow[]> {
   const read = async () => (await store.renew(NOBODY)).lives.filter(isChosen);
   const first = await read();
   const sinceMs = clock.now();
   let present = first;
-  while (present.some((row) => clock.now() - sinceMs < leaseMsOf(row))) {
+  while (present.some((row) => clock.now() - sinceMs < durationMsOf(row))) {
     await pause(clock, POLL_MS);
     present = await read();
     const running = present.find(({ life, beat }) =>

@@ -51,10 +51,13 @@ describe('the options of a behavior', () => {
     ],
     [{ restart: { when: 'often' } }, 'restart.when must be one of never, onError, always'],
     [{ restart: { withinMs: 0 } }, 'restart.withinMs must be an integer from 1 to 86400000'],
-    [{ schema: {} }, 'schema must implement Standard Schema v1 (https://standardschema.dev)'],
+    [
+      { schema: {} },
+      'schema must be an implementation of Standard Schema v1 (https://standardschema.dev), got a value of type object',
+    ],
     [
       { schema: { '~standard': { version: 2, validate: () => ({ value: 1 }) } } },
-      'schema must implement Standard Schema v1 (https://standardschema.dev)',
+      'schema must be an implementation of Standard Schema v1 (https://standardschema.dev), got a value of type object',
     ],
   ])('are refused with InvalidBehaviorError if they are %j', (options, reason) => {
     const error = refusal(options);

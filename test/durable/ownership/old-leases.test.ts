@@ -30,7 +30,8 @@ async function startSite() {
     sim,
     cluster,
     failures,
-    joinOld: () => sim.settle(session.join(OLD_LEASE, 'old', [{ kind: 'other', version: 1 }], 256)),
+    joinOld: (name = 'old', leaseMs = 4_000) =>
+      sim.settle(session.join(OLD_LEASE, name, [{ kind: 'other', version: 1, leaseMs }], 256)),
     async renewOld(seconds: number) {
       for (let second = 0; second < seconds; second += 1) {
         await sim.settle(session.renew(OLD_LEASE));
@@ -68,6 +69,14 @@ test('the lease of a dead old node only delays a node until it expires', async (
   await sim.advance(5_000);
   expect(await ownedShards()).toBe(256);
   expect(failures).toEqual([]);
+});
+
+test('a node does not wait for the long lease of its own previous run on an old release', async () => {
+  const { sim, cluster, joinOld, ownedShards } = await startSite();
+  await joinOld(cluster.getLocalNodeId(), 600_000);
+  entities(cluster, kind);
+  await sim.advance(5_000);
+  expect(await ownedShards()).toBe(256);
 });
 
 test('`migrateAll` is refused beside an old node of any kind, and runs once that has died', async () => {

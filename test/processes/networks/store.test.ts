@@ -83,6 +83,19 @@ describeNetworks('nodes with a store and default addresses', () => {
       expect(nodes.map(({ stderr }) => stderr)).toEqual(['', '']);
     });
 
+    test("with a secret and `links: 'store'` the containers form one cluster although no packet passes between them", async () => {
+      const [store, lab] = await Promise.all([database(), Lab.open(2)]);
+      for (const host of lab.hosts) lab.dropAll(host);
+      const options = {
+        store,
+        clusterSecret: 'the secret of the whole shop',
+        links: 'store' as const,
+      };
+      const nodes = lab.hosts.map(({ namespace }) => new StoreNode(options, namespace));
+      await Promise.all(nodes.map((node) => node.until(/peers 1/)));
+      for (const [at, node] of nodes.entries()) expect(await node.add()).toBe(`${at + 1} null`);
+    });
+
     test('with a secret the containers form one cluster', async () => {
       const [store, machines] = await Promise.all([database(), containers(3)]);
       for (const machine of machines) ip(['route add default dev eth0'], machine);

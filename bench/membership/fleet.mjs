@@ -1,13 +1,13 @@
 // Starts node processes and sends them commands. Every wait has a time limit.
 import { once } from 'node:events';
 import { fork } from '../../harness/child-process.mjs';
-import { releaseDist, TODAYS_DIST } from '../support/release.mjs';
+import { TODAYS_DIST } from '../support/release.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);
 const DEADLINE_MS = 30_000;
 
 export class BenchNode {
-  constructor(name, dist = ( ? releaseDist() : TODAYS_DIST)) {
+  constructor(name, dist = TODAYS_DIST) {
     this.name = name;
     this.messages = [];
     this.process = fork(PROGRAM, [dist], {

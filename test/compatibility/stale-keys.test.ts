@@ -23,7 +23,10 @@ async function program({ cluster, durable, machine, record }: AppScene, serves: 
   const kind = durable.debounced(job);
   if (serves.includes('jobs')) await durable.entities(cluster, job).started;
   if (serves.includes('keys')) await durable.entities(cluster, kind).started;
-  return { soon: durable.entities<typeof kind>(cluster, { name: 'index.debounced' }) };
+  return {
+    soon: durable.entities<typeof kind>(cluster, { name: 'index.debounced' }),
+    jobs: durable.entities<typeof job>(cluster, { name: 'index' }),
+  };
 }
 
 type Node = App<ReturnType<typeof program>>;
@@ -84,5 +87,18 @@ describeLastRelease('stale debounced keys in one cluster with release', () => {
         expect(site.effects()).toEqual([{ build: jobs, what: 'a', key: 'home' }]);
       },
     );
+
+    test('the failed job of a key is retried on the old node when today’s node asks for it', async () => {
+      const site = await openCluster();
+      await site.startApp(LAST_RELEASE, 'jobs', program, { config, input: ['jobs', 'fails'] });
+      const caller = await site.startApp('today', 'keys', program, { config, input: ['keys'] });
+      await fail(caller);
+      const retried = caller.call(async ({ jobs }) =>
+        Promise.all((await jobs.list()).map(({ key }) => jobs.retry(key, { failed: true }))),
+      );
+      expect(await retried).toEqual([true]);
+      await reach(caller, 'idle');
+      expect(site.effects()).toEqual([{ build: LAST_RELEASE, what: 'a', key: 'home' }]);
+    });
   });
 });

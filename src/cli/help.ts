@@ -108,7 +108,7 @@ Options for deploys and stores:
 Options of \`console\`:
   --port, --host         where the console listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the console, and opens no browser
-  --manage               lets the console act on entities; its URL then includes an access token
+  --manage               lets the console act on entities
 
 General options:
   --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals

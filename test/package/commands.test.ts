@@ -64,9 +64,11 @@ describeUnless(namespaceProblem(), 'with the addresses and ports of the page', (
     await seed.until(/started/);
     const page = terminal.start(blockOf('docs/production/console.md', 'chartmesh console'));
     const [address] = await page.until(/http:\S+/);
-    expect(address).toBe('http://127.0.0.1:4380/');
-    await expect.poll(opened).toBe(`${address}\n`);
-    expect(await terminal.fetch(address)).toContain('<title>');
+    expect(address).toMatch(/^http:\/\/127\.0\.0\.1:4380\/\?token=[\w-]{32}$/);
+    await expect.poll(opened).toMatch(/^http:\/\/127\.0\.0\.1:4380\/\?token=[\w-]{32}\n$/);
+    expect(opened()).not.toContain(address);
+    const cookie = `chartmesh-4380=${new URL(address).searchParams.get('token')}`;
+    expect(await terminal.fetch('http://127.0.0.1:4380/', 'GET', cookie)).toContain('<title>');
     await seed.until(/^guest\.joined$/m);
   });
 });

@@ -80,8 +80,9 @@ export class Terminal {
   }
 
   /** The body of a response, as a program in this terminal receives it. */
-  async fetch(url: string, method = 'GET'): Promise<string> {
-    const program = `fetch('${url}', { method: '${method}' }).then((answer) => answer.text())`;
+  async fetch(url: string, method = 'GET', cookie = ''): Promise<string> {
+    const options = `{ method: '${method}', headers: { cookie: '${cookie}' } }`;
+    const program = `fetch('${url}', ${options}).then((answer) => answer.text())`;
     return (await this.run(`node -e "${program}.then((text) => process.stdout.write(text))"`))
       .stdout;
   }

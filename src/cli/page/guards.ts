@@ -9,8 +9,10 @@ import { isIP } from 'node:net';
 export interface Door {
   /** The host names that are accepted in the `Host` header, in lower case. */
   readonly names: ReadonlySet<string>;
-  /** The access token. Null for a read-only console on a loopback address, which needs none. */
-  readonly token: string | null;
+  /** The access token. Even a loopback address needs it, since all users of a host can reach it. */
+  readonly token: string;
+  /** The token for the browser that the command opens. Null once it has been used. */
+  oneTimeToken: string | null;
   readonly isReadOnly: boolean;
 }
 
@@ -19,14 +21,9 @@ export interface HttpRefusal {
   readonly text: string;
 }
 
-const LOOPBACK = ['127.0.0.1', 'localhost', '::1'];
-
 export function doorAt(host: string, newToken: () => string, isReadOnly = true): Door {
-  const name = host.toLowerCase();
-  // With `--manage`, even a loopback address needs a token, because any user of this host can reach
-  // it.
-  const token = isReadOnly && LOOPBACK.includes(name) ? null : newToken();
-  return { names: new Set(['localhost', name]), token, isReadOnly };
+  const names = new Set(['localhost', host.toLowerCase()]);
+  return { names, token: newToken(), oneTimeToken: newToken(), isReadOnly };
 }
 
 /** Returns the reason to refuse a request, or null if it is allowed. */
@@ -48,7 +45,7 @@ export function refusalOf(
   if (isReadOnly && method !== 'GET' && method !== 'HEAD') {
     return { status: 405, text: 'This page is read-only: start it with --manage to act.' };
   }
-  if (token !== null && !isSame(cookieIn(headers.cookie, cookieName(host)), token)) {
+  if (!isSame(cookieIn(headers.cookie, cookieName(host)), token)) {
     return {
       status: 401,
       text: 'Open the address that the command printed, which includes the access token.',
@@ -58,16 +55,18 @@ export function refusalOf(
 }
 
 /**
- * Returns the `Set-Cookie` value that authenticates a browser, or null unless its URL contains the
- * right token.
+ * Returns the `Set-Cookie` value that authenticates a browser, or null unless its URL contains a
+ * valid token. This uses up the one-time token.
  */
 export function cookieFor(
-  { token }: Door,
+  door: Door,
   host: string | undefined,
   query: URLSearchParams,
 ): string | null {
-  if (token === null || !isSame(query.get('token') ?? '', token)) return null;
-  return `${cookieName(host)}=${token}; HttpOnly; SameSite=Strict; Path=/`;
+  const given = query.get('token') ?? '';
+  if (door.oneTimeToken !== null && isSame(given, door.oneTimeToken)) door.oneTimeToken = null;
+  else if (!isSame(given, door.token)) return null;
+  return `${cookieName(host)}=${door.token}; HttpOnly; SameSite=Strict; Path=/`;
 }
 
 /** Extracts the name from a `Host` header. The port is ignored, because a tunnel may change it. */

@@ -9,15 +9,13 @@ const OPENERS: Readonly<Record<string, readonly [command: string, ...args: strin
 
 /**
  * Opens the address in the user's browser. It does nothing without a display or an opener program.
- * It also skips an address with a token, because other users of the host can read the browser's
- * arguments. The caller prints the address in any case.
+ * Other users of the host can read the browser's arguments, so the address must work only once.
  */
 export function openBrowser(
   address: string,
   platform: string,
   env: Readonly<Record<string, string | undefined>>,
 ): void {
-  if (new URL(address).searchParams.has('token')) return;
   const [command, ...args] = OPENERS[platform] ?? [];
   if (!command || (platform === 'linux' && !env.DISPLAY && !env.WAYLAND_DISPLAY)) return;
   // The browser outlives this program, and has no use for the secret of the cluster.

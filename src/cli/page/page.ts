@@ -17,7 +17,7 @@ export const page: Command = {
     const user = { id: operatorOf(call), may: mayManage ? RIGHTS : [] };
     const options = { basePath: '/', title: cluster, user: () => user };
     const server = new ConsoleServer(guest, options, { showsCommands: true });
-    const { address } = await servePage({
+    const { address, oneTimeAddress } = await servePage({
       handler: (request) => server.handle(request, undefined),
       isReadOnly: !mayManage,
       random: systemRandom,
@@ -25,7 +25,7 @@ export const page: Command = {
       port,
     });
     printer.say([`The page of the cluster: ${address}`], { address });
-    if (isOpened) openBrowser(address, process.platform, env);
+    if (isOpened) openBrowser(oneTimeAddress, process.platform, env);
     await new Promise(() => {});
   },
 };

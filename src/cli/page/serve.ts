@@ -18,12 +18,14 @@ export interface PageOptions {
 }
 
 export interface ServedPage {
-  /** The URL of the console, including the token if one is needed. */
+  /** The URL of the console, including the token. */
   readonly address: string;
+  /** A URL that works once, for a browser's arguments, which other users of the host can read. */
+  readonly oneTimeAddress: string;
   close(): Promise<void>;
 }
 
-/** A fixed default port, so that an open browser tab reconnects after the command is restarted. */
+/** A fixed default port, so that a tunnel and the links of an earlier run lead to the console. */
 const USUAL_PORT = 4380;
 const TOKEN_BYTES = 24;
 
@@ -50,7 +52,8 @@ export async function servePage(options: PageOptions): Promise<ServedPage> {
   const name = host.includes(':') ? `[${host}]` : host;
   const address = `http://${name}:${found}/`;
   return {
-    address: door.token === null ? address : `${address}?token=${door.token}`,
+    address: `${address}?token=${door.token}`,
+    oneTimeAddress: `${address}?token=${door.oneTimeToken}`,
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());

@@ -1,12 +1,20 @@
 /** Access control of the page, tested against a server that the test starts. */
 import { expect, test } from 'vitest';
 import { cookieFor, doorAt, refusalOf } from '../../../src/cli/page/guards.ts';
-import { ask, serve } from './serving.ts';
+import { ask, cookieAt, serve, served } from './serving.ts';
+
+/** The address of a console without its token, and the cookie of a browser that has opened it. */
+async function admitted() {
+  const printed = await serve();
+  return { address: new URL('/', printed).href, cookie: await cookieAt(printed) };
+}
 
 test('the console server accepts only a `Host` header that names the local host, to prevent DNS rebinding', async () => {
-  const address = await serve();
+  const { address, cookie: own } = await admitted();
   const { port } = new URL(address);
-  const statusFor = async (host: string) => (await ask(address, { headers: { host } })).status;
+  const cookie = `${own}; ${own.replace(port, '8080')}`;
+  const statusFor = async (host: string) =>
+    (await ask(address, { headers: { host, cookie } })).status;
   expect(await statusFor(`127.0.0.1:${port}`)).toBe(200);
   expect(await statusFor(`localhost:${port}`)).toBe(200);
   expect(await statusFor('[::1]:8080')).toBe(200);
@@ -34,22 +42,23 @@ test('a console server on 0.0.0.0 accepts any IP address in `Host` with the toke
 });
 
 test('no other site can read the page, show it in a frame or send forms to it', async () => {
-  const address = await serve();
+  const { address, cookie } = await admitted();
   const { host } = new URL(address);
-  const from = async (origin: string) => ask(address, { headers: { origin } });
+  const from = async (origin: string) => ask(address, { headers: { origin, cookie } });
   expect((await from(`http://${host}`)).status).toBe(200);
   expect(await from('https://evil.example')).toMatchObject({
     ...{ status: 403, text: 'This page refuses requests from other origins.' },
   });
   expect((await from('null')).status).toBe(403);
-  const { headers } = await ask(address);
+  const { headers } = await ask(address, { headers: { cookie } });
   expect(Object.keys(headers).filter((name) => name.startsWith('access-control-'))).toEqual([]);
   expect(headers['cross-origin-resource-policy']).toBe('same-origin');
   expect(headers['content-security-policy']).toContain("frame-ancestors 'none'");
 });
 
 test('the Content-Security-Policy of the console allows only its own scripts and styles', async () => {
-  const policy = (await ask(await serve())).headers['content-security-policy'];
+  const { address, cookie } = await admitted();
+  const policy = (await ask(address, { headers: { cookie } })).headers['content-security-policy'];
   expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
   expect(policy).not.toContain('unsafe');
 });
@@ -63,20 +72,34 @@ test.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
   },
 );
 
-test('a console server on loopback needs no token, but on any other address each request needs it', () => {
-  expect(doorAt('127.0.0.1', () => 'secret').token).toBeNull();
-  const host = '10.0.0.5:4380';
-  const door = doorAt('10.0.0.5', () => 'secret');
-  const status = (cookie?: string) =>
-    refusalOf(door, 'GET', { host, ...(cookie && { cookie }) })?.status;
-  expect(status()).toBe(401);
-  expect(status('chartmesh-4380=wrong')).toBe(401);
-  expect(status('theme=dark; chartmesh-4380=secret')).toBeUndefined();
-  expect(cookieFor(door, host, new URLSearchParams('token=wrong'))).toBeNull();
-  expect(cookieFor(door, host, new URLSearchParams('token=secret'))).toBe(
-    'chartmesh-4380=secret; HttpOnly; SameSite=Strict; Path=/',
-  );
+test('the address for the browser that the command opens works only once, while the printed one keeps working', async () => {
+  const { address, oneTimeAddress } = await served();
+  const root = new URL('/', address).href;
+  expect((await ask(root)).status).toBe(401);
+  expect(oneTimeAddress).not.toBe(address);
+  const cookie = await cookieAt(oneTimeAddress);
+  expect((await ask(root, { headers: { cookie } })).status).toBe(200);
+  expect((await ask(oneTimeAddress)).status).toBe(401);
+  expect((await ask(`${root}?token=`)).status).toBe(401);
+  expect([await cookieAt(address), await cookieAt(address)]).toEqual([cookie, cookie]);
 });
+
+test.each(['127.0.0.1', '10.0.0.5'])(
+  'each request to a console server at %s needs the token',
+  (name) => {
+    const host = `${name}:4380`;
+    const door = doorAt(name, () => 'secret');
+    const status = (cookie?: string) =>
+      refusalOf(door, 'GET', { host, ...(cookie && { cookie }) })?.status;
+    expect(status()).toBe(401);
+    expect(status('chartmesh-4380=wrong')).toBe(401);
+    expect(status('theme=dark; chartmesh-4380=secret')).toBeUndefined();
+    expect(cookieFor(door, host, new URLSearchParams('token=wrong'))).toBeNull();
+    expect(cookieFor(door, host, new URLSearchParams('token=secret'))).toBe(
+      'chartmesh-4380=secret; HttpOnly; SameSite=Strict; Path=/',
+    );
+  },
+);
 
 test('the printed URL admits a browser, and redirects to a URL without the token', async () => {
   const address = await serve({ host: '0.0.0.0' });

@@ -169,7 +169,7 @@ describe('the command line, with a cluster of three processes:', () => {
       });
       onTestFinished(() => page.dispose());
       await page.until(/\n/);
-      expect(page.stdout).toMatch(/^{"address":"http:\/\/127\.0\.0\.1:\d+\/"}\n$/);
+      expect(page.stdout).toMatch(/^{"address":"http:\/\/127\.0\.0\.1:\d+\/\?token=[\w-]{32}"}\n$/);
     });
 
     test('`retry` prints nothing', async () => {

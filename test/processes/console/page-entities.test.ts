@@ -72,6 +72,7 @@ const orderKind = defineKind({
 describeBrowser('the console with 100,000 entities', () => {
   const ends: (() => Promise<unknown>)[] = [];
   const problems: string[] = [];
+  let printed = '';
   let address = '';
   let browser: Browser;
 
@@ -120,7 +121,8 @@ describeBrowser('the console with 100,000 entities', () => {
     const seeds = Array.from({ length: 5 }, () => cluster.getLocalNodeId()).join();
     const page = new Program([PROGRAM, 'console', '--seed', seeds, '--port', '0', '--no-open']);
     ends.push(async () => page.dispose());
-    [address = ''] = await page.until(/http:\S+/);
+    [printed = ''] = await page.until(/http:\S+/);
+    address = new URL('/', printed).href;
     browser = await openBrowser();
     ends.push(() => browser.close());
   }, 300_000);
@@ -132,6 +134,7 @@ describeBrowser('the console with 100,000 entities', () => {
     const page = await browser.newPage({ viewport: { width, height: 900 } });
     page.setDefaultTimeout(100_000);
     page.on('pageerror', (error) => problems.push(String(error)));
+    await page.request.get(printed); // This sets the page's cookie.
     await page.goto(address + place);
     await page.waitForSelector('h1');
     return page;

@@ -47,6 +47,7 @@ describeBrowser('the console of `chartmesh console` in a browser', () => {
   let a: ActorEnd;
   let first: Ref | undefined;
   let frozen: ChildNode;
+  let printed = '';
   let address = '';
   let browser: Browser;
   /** Script errors, and whatever the content security policy has blocked. */
@@ -70,7 +71,8 @@ describeBrowser('the console of `chartmesh console` in a browser', () => {
     first?.send({ type: 'packed' });
     const page = new Program([PROGRAM, 'console', '--seed', a.id, '--port', '0', '--no-open']);
     ends.push(async () => page.dispose());
-    [address = ''] = await page.until(/http:\S+/);
+    [printed = ''] = await page.until(/http:\S+/);
+    address = new URL('/', printed).href;
     browser = await openBrowser();
     ends.push(() => browser.close());
   });
@@ -83,6 +85,7 @@ describeBrowser('the console of `chartmesh console` in a browser', () => {
     page.setDefaultTimeout(100_000);
     page.on('pageerror', (error) => problems.push(String(error)));
     page.on('console', (said) => said.type() === 'error' && problems.push(said.text()));
+    await page.request.get(printed); // This sets the page's cookie.
     await page.goto(address + place);
     await isDrawn(page);
     return page;
@@ -144,7 +147,9 @@ describeBrowser('the console of `chartmesh console` in a browser', () => {
     }));
     const page = await open('', 400);
     await page.route(/api\/cluster/, async (route) => {
-      const { frame } = (await (await fetch(`${address}api/cluster`)).json()) as { frame: unknown };
+      const { frame } = (await (await page.request.get(`${address}api/cluster`)).json()) as {
+        frame: unknown;
+      };
       await route.fulfill({ json: { frame, view: { nodes, problems: [], news: [] } } });
     });
     await page.goto(`${address}cluster`);

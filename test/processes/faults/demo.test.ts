@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
+import { cookieAt } from '../../cli/page/serving.ts';
 import { Program } from '../../support/program.ts';
 import { measure } from '../../support/timing.ts';
 import { ONLY_LIBSQL } from '../../support/without-sqlite.ts';
@@ -93,9 +94,10 @@ test.each(['--durable'])(DURABLE, async (option) => {
 test('with --stay a fourth node joins by the command line that is printed', async () => {
   const demo = run(['scripts/demo.mjs', '--stay']);
   const [, page = ''] = await demo.until(
-    /The page of the cluster: (http:\/\/127\.0\.0\.1:\d+\/)\n/,
+    /The page of the cluster: (http:\/\/127\.0\.0\.1:\d+\/\?token=\S+)\n/,
   );
-  expect((await fetch(page)).status).toBe(200);
+  const headers = { cookie: await cookieAt(page) };
+  expect((await fetch(new URL('/', page), { headers })).status).toBe(200);
   const [, command = ''] = await demo.until(/\n {2}node (\S.+)\n/);
   const d = run([...command.split(' '), '--transitions']);
   const [, secret = '', ls = ''] = await demo.until(/ {2}CHARTMESH_SECRET='(.+)' node (.+)\n/);

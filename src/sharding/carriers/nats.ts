@@ -45,8 +45,8 @@ const OPTIONS = [...SERVER_OPTIONS, 'prefix', 'inboxPrefix', 'connection'];
  * `TransportDownError` if no server answers, or if the account may not subscribe to the NATS
  * subjects for replies (see `inboxPrefix`).
  *
- * The `clusterSecret` and `tls` of a node do not protect these messages, so use a `connection` with
- * TLS, and restrict the permissions of the NATS accounts.
+ * The `clusterSecret` and `tls` of a node do not protect these messages, so use `tls://`
+ * addresses, and restrict the permissions of the NATS accounts.
  *
  * See `docs/reference/transports.md` for the subjects, large messages, and the effects of failures.
  *
@@ -102,6 +102,13 @@ async function connected(options: NatsTransportOptions): Promise<CarriedTranspor
 function checkServers(servers: NatsServerOptions['servers']): void {
   if (servers === undefined) return;
   const all: readonly unknown[] = Array.isArray(servers) ? servers : [servers];
+  // The NATS client would drop a login, and all but one address of a list in one string. The error
+  // does not quote the address, which may contain a password.
+  if (all.some((server) => /[@,]/.test(String(server)))) {
+    throw new InvalidShardingOptionError(
+      'an address in servers must not contain a login or a comma. Pass a login as the options user and pass, or as token, and several addresses as an array',
+    );
+  }
   if (all.length > 0 && all.every((server) => typeof server === 'string' && server !== '')) return;
   const rule = 'servers must be one or more strings like host:port';
   throw new InvalidShardingOptionError(rule, servers);

@@ -42,7 +42,10 @@ export interface NatsSubscription {
 }
 
 export interface NatsServerOptions {
-  /** The addresses of the NATS servers. Default: `127.0.0.1:4222`. */
+  /**
+   * The addresses of the NATS servers. If one begins with `tls://`, all connections require TLS.
+   * An address must not contain a login or a comma. Default: `127.0.0.1:4222`.
+   */
   readonly servers?: string | readonly string[] | undefined;
   /** The user name for authenticating with the server. Default: none. */
   readonly user?: string | undefined;
@@ -73,6 +76,8 @@ export async function connectToNats(options: NatsServerOptions): Promise<NatsCon
     ...(user === undefined ? {} : { user }),
     ...(pass === undefined ? {} : { pass }),
     ...(token === undefined ? {} : { token }),
+    // The NATS client ignores the scheme, and would send the login in plaintext.
+    ...([servers].flat().some((server) => /^\s*tls:/i.test(server)) && { tls: {} }),
     timeout: CONNECT_TIMEOUT_MS,
     pingInterval: PING_INTERVAL_MS,
     maxReconnectAttempts: -1,

@@ -9,7 +9,7 @@ function generate(prompt: string) {
   const abort = new AbortController();
   const limits = { abortSignal: abort.signal, timeout: 110_000, stopWhen: isStepCount(5) };
   const { stream } = streamText({ model, tools, prompt, ...limits });
-  const reader = toUIMessageStream({ stream }).getReader();
+  const reader = toUIMessageStream({ stream, onError: () => 'An error occurred.' }).getReader();
   const reads: ReturnType<typeof reader.read>[] = [];
   async function* read() {
     for (let index = 0; ; index++) {

@@ -149,6 +149,13 @@ describe('the architecture check, given a line that breaks a rule,', () => {
       'Random',
     ],
     ['printing', 'src/inspect/a.ts', 'console.log(1);', 'Logger'],
+    ['printing in an adapter', 'src/system/a.ts', 'console.error(error);', 'Logger'],
+    ['a call of a logger', 'src/api/a.ts', 'logger?.warn({ error }, text);', 'output.ts'],
+    ['a computed log level', 'src/api/a.ts', 'this.#logger[level](event, text);', 'output.ts'],
+    ['a process warning', 'src/web/a.ts', 'process.emitWarning(text);', 'output.ts'],
+    ['a write to stderr', 'src/system/a.ts', 'process.stderr.write(text);', 'output.ts'],
+    ['a new printer of lines', 'src/web/a.ts', 'printToStderr(text);', 'output.ts'],
+    ['an error in a span', 'src/telemetry/a.ts', 'span.recordException(error);', 'output.ts'],
     [
       'the entity service in a command',
       'src/cli/a.ts',

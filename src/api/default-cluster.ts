@@ -4,6 +4,7 @@ import { createBehaviors } from '../actors/running/behaviors.ts';
 import { idleCopyProblem, noteDefaultNode, ONE_COPY } from '../errors/copies.ts';
 import { InvalidClusterConfigError } from '../errors.ts';
 import { createRetryPolicy } from '../membership/retry-policy.ts';
+import { warnProcess } from '../system/output.ts';
 import { systemRandom } from '../system/random.ts';
 import { LocalCluster } from './cluster.ts';
 import { systemPorts } from './config/cluster-ports.ts';
@@ -105,8 +106,8 @@ function warnOfSecondCopy(): void {
   Reflect.set(globalThis, REGISTRY, copies.add(THIS_COPY));
   if (copies.size < 2 || hasWarned) return;
   hasWarned = true;
-  process.emitWarning(
+  warnProcess(
     `chartmesh is loaded twice in this process, and each copy has its own default node. ${ONE_COPY}`,
-    { code: 'CHARTMESH_SECOND_COPY' },
+    'CHARTMESH_SECOND_COPY',
   );
 }

@@ -109,7 +109,7 @@ export class ConsoleServer {
     const world = new World(cluster, clock);
     const drawings = new Drawings({
       ready: async () => (await loadAssets()).drawings,
-      failed: ({ id }, error) => this.#log.layoutFailed(id, explainedText(error)),
+      failed: ({ id }, error) => this.#log.layoutFailed(id, explainedText(error, '', world.hide)),
       now: () => clock.now(),
     });
     this.#shared = { world, drawings, blockers: new Blockers(world) };
@@ -164,7 +164,7 @@ export class ConsoleServer {
       if (user) return user;
     } catch (error) {
       // The visitor may be anyone, so only the log gets the error.
-      this.#log.loginFailed(this.#shared.world.hide(explainedText(error)));
+      this.#log.loginFailed(explainedText(error, '', this.#shared.world.hide));
       throw new Refusal('failed');
     }
     throw new Refusal('unauthenticated');

@@ -1,20 +1,17 @@
 /** The audit log: who has used a right, on what, and with which outcome. */
 import { fieldsOf } from '../fields.ts';
 import type { Logger as FullLogger } from '../ports.ts';
-import { printToStderr } from '../system/stderr.ts';
+import { singleLine } from '../support/single-line.ts';
+import { printToStderr, writeLog } from '../system/output.ts';
 import type { Place } from './protocol/place.ts';
 
 type Logger = Pick<FullLogger, 'info' | 'error'>;
 
-/**
- * Prints a record as JSON, which keeps it on one line even if a key contains a line break.
- * Characters that JSON leaves unescaped but terminals obey, such as C1 controls, are escaped too.
- */
 function print(fields: object, message: string): void {
-  const escaped = (char: string) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  const json = JSON.stringify(fields).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escaped);
-  printToStderr(`chartmesh: ${message} ${json}`);
+  printToStderr(`chartmesh: ${message} ${singleLine(JSON.stringify(fields))}`);
 }
+
+const STDERR: Logger = { info: print, error: print };
 
 export interface Use {
   readonly user: string;
@@ -26,7 +23,7 @@ export interface Use {
 export class ConsoleLog {
   readonly #logger: Logger;
 
-  constructor(logger: Logger = { info: print, error: print }) {
+  constructor(logger: Logger = STDERR) {
     this.#logger = logger;
   }
 
@@ -40,7 +37,7 @@ export class ConsoleLog {
     this.#action(use, { outcome: 'failed', error });
   }
 
-  /** Logs a failure of the option `user`. The caller must have redacted `error`. */
+  /** Logs a failure of the option `user`. */
   loginFailed(error: string): void {
     this.#write('error', { type: 'console.failed', error }, 'the console cannot identify a user');
   }
@@ -73,7 +70,7 @@ export class ConsoleLog {
   #write(level: keyof Logger, fields: object, message: string): void {
     // The action has happened, so a logger that throws or rejects must not lose its record, fail
     // its response, or end the process.
-    const write = async () => this.#logger[level](fields, message);
-    write().catch(() => print(fields, message));
+    const write = async () => writeLog(this.#logger, level, fields, message);
+    write().catch(() => writeLog(STDERR, level, fields, message));
   }
 }

@@ -4,6 +4,7 @@ import { textOf } from '../errors/short-text.ts';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
+import { errorLine } from '../redaction/error-redactor.ts';
 import { isBug, thrownLocationOf } from './bug-location.ts';
 import type { DeadLetter } from './dead-letter.ts';
 import type { ClusterEvent, ExpiredData, FailedAttempt } from './events.ts';
@@ -172,7 +173,7 @@ export class Reporter {
   }
 
   bug(error: unknown): void {
-    const message = `a bug in chartmesh dropped a link or messages; please report it: ${String(error)}`;
+    const message = `a bug in chartmesh dropped a link or messages; please report it: ${errorLine(error)}`;
     this.#emit({ type: 'warning', code: 'CHARTMESH_INTERNAL', message });
   }
 

@@ -5,8 +5,8 @@ import { FIXED } from '../limits.ts';
 import { counted } from '../support/plurals.ts';
 import { systemClock } from './clock.ts';
 import { HttpRequests } from './http/requests.ts';
+import { printToStderr, warnProcess } from './output.ts';
 import { openPageStreams } from './page-streams.ts';
-import { printToStderr } from './stderr.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const NPM_ADVICE =
@@ -227,7 +227,7 @@ class Shutdown {
 }
 
 async function warnOfCutOff(message: string): Promise<void> {
-  process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
+  warnProcess(message, 'CHARTMESH_REQUESTS_CUT_OFF');
   // Wait, since Node.js prints a warning only in a later tick.
   await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
 }
@@ -243,7 +243,7 @@ async function warnIfAlive(signal: Signal): Promise<void> {
     `The application or a library also listens for ${signal}, so \`stopOnSignals\` closes no ` +
     'server and does not exit. In a listener of your own, close your servers, await ' +
     '`Cluster.stop()`, and call `process.exit()`.';
-  process.emitWarning(message, { code: 'CHARTMESH_NO_EXIT' });
+  warnProcess(message, 'CHARTMESH_NO_EXIT');
 }
 
 function httpRequests(count: number): string {

@@ -1,16 +1,17 @@
 /** Reports a server's error if the application has passed no `onError`. */
 import { inspect } from 'node:util';
-import { singleLine } from '../api/reports/log.ts';
 import { shortened } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
-import { withoutRequests } from '../redaction/http-requests.ts';
-import { redactedText } from '../redaction/redacted-text.ts';
-import { isSecretName } from '../redaction/redaction.ts';
+import { ErrorRedactor } from '../redaction/error-redactor.ts';
+import { singleLine } from '../support/single-line.ts';
+import { warnProcess } from '../system/output.ts';
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */
 export function warnOfFailure(what: string, error: unknown): void {
-  const text = singleLine(JSON.stringify(shortened(describe(error))));
-  process.emitWarning(`${what}: ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
+  const text = singleLine(
+    JSON.stringify(shortened(describe(new ErrorRedactor(error).copy(error)))),
+  );
+  warnProcess(`${what}: ${text}`, 'CHARTMESH_WEB_FAILED');
 }
 
 /**
@@ -18,11 +19,10 @@ export function warnOfFailure(what: string, error: unknown): void {
  * application code, and would push the cause out of the shortened message.
  */
 function describe(error: unknown): string {
-  const inspected = (thrown: unknown) => inspect(withoutRequests(thrown, isSecretName));
-  if (!ClusterError.is(error)) return inspected(error);
+  if (!ClusterError.is(error)) return inspect(error);
   // The message of a failed call already ends with its hint.
   const hint = `${error.message}.`.endsWith(error.hint) ? '' : ` ${error.hint}`;
   const summary = `${error.code}: ${error.message}.${hint}`;
   if (error.cause === undefined) return summary;
-  return redactedText(`${summary} Cause: ${inspected(error.cause)}`, isSecretName);
+  return `${summary} Cause: ${inspect(error.cause)}`;
 }

@@ -11,6 +11,7 @@ import { textOf as textOfError } from '../errors/short-text.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
 import { runWithoutContext } from '../system/no-context.ts';
+import { warnProcess } from '../system/output.ts';
 import { Audience } from './audience.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
@@ -278,9 +279,9 @@ export class Views {
     const missing = shared.find((name) => !Object.hasOwn(fields, name));
     if (missing === undefined || this.#hasWarnedOfField) return fields;
     this.#hasWarnedOfField = true;
-    process.emitWarning(
+    warnProcess(
       `The rule \`shared\` of ${preview(live.name)} lists ${preview(missing)}, but the context has no such field, so pages do not get it. List only top-level fields, and give each an initial value. During a deploy that adds the field, this warning is harmless.`,
-      { code: 'CHARTMESH_WEB_MISSING_FIELD' },
+      'CHARTMESH_WEB_MISSING_FIELD',
     );
     return fields;
   }

@@ -10,6 +10,8 @@ interface Habit {
   readonly advice: string;
   /** The parts of the tree that may use the pattern. */
   readonly allowedIn?: readonly string[];
+  /** The files that may use the pattern. */
+  readonly allowedFiles?: readonly string[];
   /** The only parts of the tree that may not use the pattern. */
   readonly forbiddenIn?: readonly string[];
 }
@@ -18,6 +20,10 @@ const CLOCK = 'take it from the Clock that is passed in (ports.ts), so that a vi
 const ADAPTERS = ['system', 'transport'];
 /** These files give browser code the real clock and randomness, as `system/` does for a node. */
 const BROWSER_ADAPTERS = ['src/client/platform.ts', 'src/console/browser/parts/platform.ts'];
+
+const OUTPUT = 'src/system/output.ts';
+const REDACT =
+  'use system/output.ts, describe an error with redaction/error-redactor.ts, and add a row to test/redaction/outputs.integration.test.ts';
 
 const HABITS: readonly Habit[] = [
   ...[
@@ -36,7 +42,30 @@ const HABITS: readonly Habit[] = [
   {
     pattern: /\bconsole\./g,
     advice: 'report an event or use the Logger that is passed in: a library does not print',
-    allowedIn: ADAPTERS,
+  },
+  {
+    pattern: /\b\w*[lL]ogger[?!]?(?:\.(?:debug|info|warn|error)\s*(?:\?\.)?\(|\.?\[\w)/g,
+    advice: REDACT,
+    allowedFiles: [OUTPUT],
+  },
+  {
+    pattern: /\b(?:emitWarning|recordException)\b/g,
+    advice: REDACT,
+    // Browsers bundle the second file, whose warning describes no error.
+    allowedFiles: [OUTPUT, 'src/durable/machine/cron-zone.ts'],
+  },
+  {
+    pattern: /\bprocess\??\.std(?:err|out)\b|\bstd(?:err|out)\b[^{}]*\} = process\b/g,
+    advice: REDACT,
+    allowedFiles: [OUTPUT, 'src/cli/main.ts'],
+  },
+  {
+    pattern: /\bprintToStderr\b/g,
+    advice: REDACT,
+    allowedFiles: [
+      ...[OUTPUT, 'src/system/signals.ts'],
+      ...['src/api/config/cluster-ports.ts', 'src/console/log.ts'],
+    ],
   },
   {
     pattern: /(?<!const )\bparts: (?:Omit<)?(?:Base|View|Handshake|Dial|Node)Parts\b/g,
@@ -73,7 +102,8 @@ export function habitProblems(path: string, text: string): readonly Finding[] {
   const add = (index: number, what: string, advice: string) =>
     found.push({ line: lineOf(text, index), text: `\`${what}\`: ${advice}` });
 
-  for (const { pattern, advice, allowedIn, forbiddenIn = [part] } of HABITS) {
+  for (const { pattern, advice, allowedIn, allowedFiles, forbiddenIn = [part] } of HABITS) {
+    if (allowedFiles?.includes(path)) continue;
     if (allowedIn?.includes(part) || !forbiddenIn.includes(part)) continue;
     for (const match of bare.matchAll(pattern)) add(match.index, match[0].trim(), advice);
   }

@@ -3,7 +3,6 @@ import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 import { logEvent } from '../../src/api/reports/log.ts';
 import { hiddenFacts } from '../../src/durable/executor/transition-facts.ts';
-import { withoutRequests } from '../../src/redaction/http-requests.ts';
 import { hidden, isSecretName, shown } from '../../src/redaction/redaction.ts';
 
 const config = {
@@ -55,9 +54,3 @@ test.each([
     expect(inspect(logged, { depth: 9 })).not.toContain('s3cr3t');
   },
 );
-
-test('an error without an HTTP request reaches the `logger` unchanged, even with a cycle of causes', () => {
-  const other = new Error('no payment');
-  other.cause = other;
-  expect(withoutRequests(other, isSecretName)).toBe(other);
-});

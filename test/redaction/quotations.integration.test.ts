@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ErrorRedactor } from '../../src/api/reports/error-redactor.ts';
+import { ErrorRedactor } from '../../src/redaction/error-redactor.ts';
 import { FailureSecrets } from '../../src/redaction/failure-secrets.ts';
 import { withoutQuoted } from '../../src/redaction/quotations.ts';
 import { redactedText } from '../../src/redaction/redacted-text.ts';
@@ -126,7 +126,7 @@ test('the copy of an error for a logger reuses the message that was redacted for
   const error = new Error('bad row: a walrus');
   secrets.hide(error.message);
   secrets.hide('another text');
-  const redactor = new ErrorRedactor({ type: 'timer.late', lagMs: 0 }, isSecret, secrets);
+  const redactor = new ErrorRedactor(error, isSecret, secrets);
   expect(redactor.copy(error)).toMatchObject({ message: 'bad row: a [hidden]' });
   expect(names.filter((name) => name === 'row')).toEqual(['row']);
 });

@@ -4,6 +4,7 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { preview } from '../../errors.ts';
+import { warnProcess } from '../../system/output.ts';
 import { ON_IGNORED_START } from '../refs/entity-ref.ts';
 
 /**
@@ -22,5 +23,5 @@ function warn(kind: string): void {
   if (warnedKinds.has(kind) || warnedKinds.size >= MAX_KINDS) return;
   warnedKinds.add(kind);
   const text = `startEntity does nothing in a room, a singleton or a spawned actor, so no entity of ${preview(kind)} was created. Call create() of that kind in a step`;
-  process.emitWarning(text, { code: 'CHARTMESH_NOT_STARTED' });
+  warnProcess(text, 'CHARTMESH_NOT_STARTED');
 }

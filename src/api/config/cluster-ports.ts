@@ -16,11 +16,11 @@ import { canCollect, systemHeap } from '../../system/heap.ts';
 import { heapLimitBytes } from '../../system/heap-limit.ts';
 import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
+import { printToStderr, warnProcess } from '../../system/output.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
 import { runtimeOf, tlsProblem } from '../../system/runtime.ts';
 import { stopOnSignals } from '../../system/signals.ts';
-import { printToStderr } from '../../system/stderr.ts';
 import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
 import { tcpNetwork } from '../../transport/tcp.ts';
@@ -129,7 +129,7 @@ export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
     collector: canCollect() ? collector : undefined,
     heapLimitBytes: heapLimitBytes(),
     advertise: systemAdvertise,
-    warn: (message, code) => process.emitWarning(message, { code }),
+    warn: warnProcess,
     print: printToStderr,
     stopOnSignals,
     allowPortZero: false,

@@ -6,7 +6,6 @@
  * no link. An entry authenticates nothing: it only leads to a dial, and never closes a link.
  */
 import type { StoreMembership } from '../../actors/node-state.ts';
-import { textOf } from '../../errors/short-text.ts';
 import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';
 import { storeAddressOf } from '../../membership/address.ts';
@@ -20,6 +19,7 @@ import {
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
 import { type ResolvedConfig, requiresAuth } from '../config/config.ts';
 import { AddressEntry, addressesIn } from './address-entry.ts';
 import { apartText } from './apart-text.ts';
@@ -249,7 +249,7 @@ export class Listing implements StoreMembership {
     if (this.#outage.isReported || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
     this.#outage.isReported = true;
     const message =
-      `the list of nodes in the ${this.#store.name} store cannot be read or updated: ${textOf(error)}. Connected nodes ` +
+      `the list of nodes in the ${this.#store.name} store cannot be read or updated: ${errorLine(error)}. Connected nodes ` +
       'stay connected, but new nodes may not find each other before the store works again';
     this.#owner.warn([{ code: 'CHARTMESH_NOT_LISTED', message }]);
   }

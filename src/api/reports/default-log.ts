@@ -3,16 +3,18 @@
  * exceptions of actors and services, lost and flapping nodes, and the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
+import { fieldsOf } from '../../fields.ts';
 import { isBug, thrownLocationOf } from '../../inspect/bug-location.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
 import type { Clock, Timer } from '../../ports.ts';
+import { ErrorRedactor } from '../../redaction/error-redactor.ts';
 import type { IsSecret } from '../../redaction/redaction.ts';
 import { plural } from '../../support/plurals.ts';
-import { ErrorRedactor } from './error-redactor.ts';
-import { describe, singleLine, withLocation } from './log.ts';
+import { singleLine } from '../../support/single-line.ts';
+import { describe, withLocation } from './log.ts';
 
 export interface DefaultLogHost {
   readonly clock: Clock;
@@ -64,7 +66,7 @@ export class DefaultLog {
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
     const event = { type: 'letter.dead', suppressed: 0, ...letter } as const;
     const refused = LETTER_EVENTS.get(letter);
-    this.#report(topic, event, () => new ErrorRedactor(event, this.#host.isSecret, refused));
+    this.#report(topic, event, () => new ErrorRedactor(letter.error, this.#host.isSecret, refused));
   }
 
   /** Needs no rate limit, because `Flaps` reports each peer only once. */
@@ -90,7 +92,7 @@ export class DefaultLog {
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
-    const redact = (redactorOf() ?? new ErrorRedactor(event, isSecret)).text;
+    const redact = (redactorOf() ?? new ErrorRedactor(fieldsOf(event).error, isSecret)).text;
     const text = `${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`;
     print(`chartmesh [${code}] ${withLocation(text, bugLocationOf(event))}`);
   }

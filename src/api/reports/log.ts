@@ -1,4 +1,5 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
+import { safely } from '../../errors/explained-text.ts';
 import {
   explainedText,
   isError,
@@ -8,16 +9,17 @@ import {
 } from '../../errors/short-text.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent, DeadLetterEvent, SessionCause } from '../../inspect/events.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
-import { withoutRequests } from '../../redaction/http-requests.ts';
-import { isSecretName } from '../../redaction/redaction.ts';
+import { ErrorRedactor } from '../../redaction/error-redactor.ts';
 import { counted, plural } from '../../support/plurals.ts';
 import { quoted } from '../../support/shell.ts';
+import { singleLine } from '../../support/single-line.ts';
+import { writeLog } from '../../system/output.ts';
 import { guarded } from './callbacks.ts';
-import { ErrorRedactor } from './error-redactor.ts';
 
 type Level = keyof Logger;
 
@@ -69,31 +71,16 @@ export function levelOf(event: ClusterEvent): Level {
 export const logEvent = guarded(
   (
     logger: Logger | undefined,
-    given: ClusterEvent,
-    redactor: ErrorRedactor = new ErrorRedactor(given, isSecretName),
+    event: ClusterEvent,
+    redactor: ErrorRedactor = new ErrorRedactor(fieldsOf(event).error),
     remark?: string,
   ) => {
     if (!logger) return undefined;
-    // Loggers rely on receiving the original errors of all other events.
-    if (given.type === 'service.threw' || given.type === 'actor.threw') {
-      const event = { ...given, error: redactor.copy(given.error) };
-      return logger[levelOf(event)](event, `chartmesh ${describe(given, redactor.text)}`);
-    }
-    const event = withoutRequest(given);
-    return logger[levelOf(event)](
-      event,
-      `chartmesh ${describe(event)}${remark ? `. ${remark}` : ''}`,
-    );
+    const text = `chartmesh ${describe(event, redactor.text)}${remark ? `. ${remark}` : ''}`;
+    return writeLog(logger, levelOf(event), event, text, redactor);
   },
   () => {},
 );
-
-/** Removes the request from an HTTP client's error: loggers would print it, with its secrets. */
-function withoutRequest(event: ClusterEvent): ClusterEvent {
-  if (!('error' in event)) return event;
-  const error = withoutRequests(event.error, isSecretName);
-  return error === event.error ? event : Object.assign({}, event, { error });
-}
 
 /** Hides the secrets in the text of an error. */
 export type Redact = (text: string) => string;
@@ -167,7 +154,10 @@ const TEXTS: Texts = {
 };
 
 /** Formats an event as one human-readable line. */
-export function describe(event: ClusterEvent, redact: Redact = (text) => text): string {
+export function describe(
+  event: ClusterEvent,
+  redact: Redact = new ErrorRedactor(fieldsOf(event).error).text,
+): string {
   const text = TEXTS[event.type] as Text<ClusterEvent> | undefined;
   return singleLine(text?.(event, redact) ?? event.type);
 }
@@ -176,17 +166,6 @@ export function describe(event: ClusterEvent, redact: Redact = (text) => text): 
 export function withLocation(text: string, location: string | undefined): string {
   if (location === undefined) return text;
   return `${text.replace(/\.$/, '')}. Thrown at ${singleLine(location)}`;
-}
-
-/** Escapes control characters, so that users' keys and errors cannot forge log lines. */
-export function singleLine(text: string): string {
-  return text.replace(CONTROLS, escaped);
-}
-
-const CONTROLS = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
-
-function escaped(sign: string): string {
-  return sign === '\n' ? '\\n' : `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
 function describeDialBack(failure: string): string {
@@ -253,8 +232,9 @@ function describeLetter(event: DeadLetterEvent, redact: Redact): string {
 function explained(error: unknown, redact: Redact, remedy: string): string {
   // The cause of this error quotes the refused value, and logs must not show the content of events.
   const isQuoting = EntityError.is(error) && error.reason === 'invalid';
-  const own = isError(error) ? textOf(error) : '';
-  const text = redact(isQuoting ? own : explainedText(error, own));
+  const text = isQuoting
+    ? redactedTextOf(error, redact)
+    : safely(() => explainedText(error, isError(error) ? String(error) : '', redact));
   return text.includes(remedy) ? text : `${text.replace(/\.$/, '')}. ${remedy}`;
 }
 

@@ -1,10 +1,10 @@
 /** The recent events of this node, which the command line and its page show. */
 
+import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NewsItem } from '../../inventory/news.ts';
 import type { Clock } from '../../ports.ts';
-import { isSecretName } from '../../redaction/redaction.ts';
-import { ErrorRedactor } from './error-redactor.ts';
+import { ErrorRedactor } from '../../redaction/error-redactor.ts';
 import { describe, levelOf } from './log.ts';
 
 interface RecentEvent {
@@ -25,7 +25,7 @@ export class News {
     this.#clock = clock;
   }
 
-  add(event: ClusterEvent, redactor = new ErrorRedactor(event, isSecretName)): void {
+  add(event: ClusterEvent, redactor = new ErrorRedactor(fieldsOf(event).error)): void {
     // Skip guest events: the command line is a guest, and would mostly see its own connections.
     if (levelOf(event) === 'debug' || event.type.startsWith('guest.')) return;
     const [last] = this.#recent;
@@ -53,7 +53,7 @@ function mergeKeyOf(event: ClusterEvent): string {
   if (event.type === 'step.failed') return `${event.entity.split('/', 1)[0]} ${event.step}`;
   if (event.type === 'limit.paused') return `${event.limit} ${event.isLong}`;
   const subject = subjectOf(event);
-  if (subject === null) return describe(event);
+  if (subject === null) return describe(event, (text) => text);
   // Ignore the port, which differs for each connection from the same host.
   return 'address' in event && event.address === subject ? subject.replace(/:\d+$/, '') : subject;
 }

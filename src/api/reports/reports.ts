@@ -10,7 +10,7 @@
 
 import type { AnyActorRef } from 'xstate';
 import { oncePerTurn } from '../../actors/association/planned.ts';
-import { textOf } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { DeadLetter } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -18,16 +18,17 @@ import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/n
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { CoreOwner } from '../../node/core.ts';
 import type { Logger } from '../../ports.ts';
+import { ErrorRedactor, errorLine } from '../../redaction/error-redactor.ts';
 import { isSecretName } from '../../redaction/redaction.ts';
+import { singleLine } from '../../support/single-line.ts';
 import { runContained } from '../../system/no-context.ts';
 import type { ClusterPorts } from '../config/cluster-ports.ts';
 import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
 import { DefaultLog } from './default-log.ts';
-import { ErrorRedactor } from './error-redactor.ts';
 import { Flaps } from './flaps.ts';
 import { InspectorBridge } from './inspector.ts';
-import { Alarms, logEvent, singleLine } from './log.ts';
+import { Alarms, logEvent } from './log.ts';
 import { News } from './news.ts';
 import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
@@ -177,7 +178,7 @@ export class Reports implements CoreOwner {
   }
 
   #report(event: ClusterEvent, handled: unknown): void {
-    const redactor = new ErrorRedactor(event, this.#isSecret, handled);
+    const redactor = new ErrorRedactor(fieldsOf(event).error, this.#isSecret, handled);
     const flapping = this.flaps.note(event);
     logEvent(this.#logger, event, redactor, flapping);
     this.#defaultLog?.event(event, redactor);
@@ -206,7 +207,10 @@ export class Reports implements CoreOwner {
   failureOf(observer: string, problem = `${observer} callback threw`): (error: unknown) => void {
     return (error) => {
       this.event({ type: 'observer.failed', observer, error });
-      this.#warnProcess(`${problem}: ${textOf(error)}`, 'CHARTMESH_OBSERVER_FAILED');
+      this.#warnProcess(
+        `${problem}: ${errorLine(error, this.#isSecret)}`,
+        'CHARTMESH_OBSERVER_FAILED',
+      );
     };
   }
 

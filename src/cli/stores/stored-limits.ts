@@ -5,9 +5,9 @@
 import { isLimitName } from '../../durable/machine/limit.ts';
 import { changeStoredLimit } from '../../durable/permits/limit-queries.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';
-import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
 import { systemClock } from '../../system/clock.ts';
 import { systemRandom } from '../../system/random.ts';
 import type { BaseCall, Call } from '../call/call.ts';
@@ -34,7 +34,7 @@ export async function changeInStore(
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     throw new UsageError(
-      `no node lists the limit ${name}, and changing it in the store has failed: ${textOf(error)}`,
+      `no node lists the limit ${name}, and changing it in the store has failed: ${errorLine(error)}`,
       'Check that this database role may write chartmesh_limit, and repeat the command.',
     );
   } finally {

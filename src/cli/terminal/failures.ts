@@ -2,7 +2,7 @@
 
 import { isFromOlderNode } from '../../durable/routing/older-node.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
-import { textOf } from '../../errors/short-text.ts';
+import { redactedTextOf, thrownText } from '../../errors/short-text.ts';
 import { siteOf } from '../../errors/throw-site.ts';
 import {
   ClusterError,
@@ -12,8 +12,7 @@ import {
   InvalidClusterConfigError,
 } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { redactedText } from '../../redaction/redacted-text.ts';
-import { isSecretName } from '../../redaction/redaction.ts';
+import { ErrorRedactor } from '../../redaction/error-redactor.ts';
 import { quoted } from '../../support/shell.ts';
 import { jsonText, printable } from './printer.ts';
 
@@ -95,14 +94,13 @@ function isStoreFailure(error: unknown): boolean {
 export function failureText(
   error: unknown,
   isJson: boolean,
-  hide = (text: string) => redactedText(text, isSecretName),
+  hide = new ErrorRedactor(error).text,
 ): string {
   const { code, reason, delivered } = fieldsOf(error);
   const hasCauseInMessage =
     isStoreFailure(error) || reason === 'outdated' || reason === 'unexpected';
-  const texts = hasCauseInMessage ? [] : causesOf(error).map(textOf);
-  const causes = texts.map(hide);
-  const message = error instanceof ClusterError ? error.message : textOf(error);
+  const causes = hasCauseInMessage ? [] : causesOf(error).map((each) => redactedTextOf(each, hide));
+  const message = messageOf(error, hide);
   const hint = hintOf(error);
   const site = siteOf(error);
   if (isJson)
@@ -112,6 +110,15 @@ export function failureText(
   if (error instanceof GroupedError) lines.push(...error.items.map((item) => `  ${item}`));
   if (hint && !message.includes(hint)) lines.push(hint);
   return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+/** Our own words and the keys of entities stay, but a message may also quote its causes. */
+function messageOf(error: unknown, hide: (text: string) => string): string {
+  if (!(error instanceof ClusterError)) return redactedTextOf(error, hide);
+  return causesOf(error)
+    .filter((cause) => !(cause instanceof ClusterError))
+    .map((cause) => thrownText(cause))
+    .reduce((message, cause) => message.split(cause).join(hide(cause)), error.message);
 }
 
 function hintOf(error: unknown): string | undefined {

@@ -1,6 +1,8 @@
 /** Prints the results of commands, either as text for people or as lines of JSON. */
 import { inspect } from 'node:util';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { escapeDirectionMarks } from '../../support/shell.ts';
+import { singleLine } from '../../support/single-line.ts';
 
 export interface Output {
   write(text: string): unknown;
@@ -114,7 +116,7 @@ function inspected(value: unknown, breakLength: number): string {
   // `inspect` does not escape the message of an error, so control characters are replaced
   // afterwards.
   const text = inspect(value, { ...whole, breakLength, compact });
-  return text.replace(/[^\P{Cc}\n]/gu, '\ufffd');
+  return escapeDirectionMarks(text).replace(/[^\P{Cc}\n]/gu, '\ufffd');
 }
 
 /** Shortens the widest columns first. */
@@ -139,7 +141,7 @@ function clipped(text: string, width: number): string {
 }
 
 export function jsonText(value: unknown): string {
-  return JSON.stringify(plain(value)) ?? 'null';
+  return singleLine(JSON.stringify(plain(value)) ?? 'null');
 }
 
 /**

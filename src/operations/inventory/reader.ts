@@ -11,7 +11,6 @@ import {
   readTotals,
   readViews,
 } from '../../actors/inventory/answers.ts';
-import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, MAX_ROWS } from '../../inventory/instances.ts';
@@ -21,6 +20,7 @@ import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
 import { CountQueue } from './count-queue.ts';
 import { type Examined, examine } from './examined.ts';
 import { type InstancePage, type NodePage, onePage, readCursors } from './merged-pages.ts';
@@ -126,7 +126,7 @@ export class InventoryReader {
       const offset = this.#times.offsetOf(nodeId, now);
       return { node: nodeId, machines: machines.map((counts) => countsLater(counts, offset)) };
     } catch (error) {
-      return { node: nodeId, machines: null, problem: textOf(error) };
+      return { node: nodeId, machines: null, problem: errorLine(error) };
     }
   }
 

@@ -2,6 +2,8 @@
 import { MissingKeyHeaderError } from '../../errors/handlers.ts';
 import { preview } from '../../errors.ts';
 import type { Clock } from '../../ports.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
+import { warnProcess } from '../../system/output.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
 import type { ServerHandler } from '../requests/transport.ts';
@@ -57,5 +59,5 @@ export function keyOf(envelope: Envelope): string {
 
 export function warnOfKeyFailure({ key, error }: KeyFailure): void {
   const code = 'CHARTMESH_KEY_HANDLER_FAILED';
-  process.emitWarning(`the handler of ${preview(key)} failed: ${String(error)}`, { code });
+  warnProcess(`the handler of ${preview(key)} failed: ${errorLine(error)}`, code);
 }

@@ -3,7 +3,9 @@ import { isSignal } from '../../actors/association/deadlines.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { FIXED } from '../../limits.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
 import { runContained } from '../../system/no-context.ts';
+import { warnProcess } from '../../system/output.ts';
 
 /** `functions` are the options that must be functions. @throws InvalidShardingOptionError */
 export function checkOptionNames(
@@ -66,7 +68,7 @@ export function safeListener<T>(what: string, listener: (value: T) => void): (va
       runContained(() => listener(value));
     } catch (error) {
       const code = 'CHARTMESH_OBSERVER_FAILED';
-      process.emitWarning(`${what} callback threw: ${String(error)}`, { code });
+      warnProcess(`${what} callback threw: ${errorLine(error)}`, code);
     }
   };
 }

@@ -19,6 +19,8 @@ import { preview } from '../../errors.ts';
 import { SHARDING } from '../../limits/sharding.ts';
 import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
+import { errorLine } from '../../redaction/error-redactor.ts';
+import { warnProcess } from '../../system/output.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { readFailure, type WireFailure } from '../envelope/failure.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
@@ -242,8 +244,8 @@ export class Requester {
   #warnOfNotify(type: string, error: ShardingError): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `the notify ${preview(type)} failed: ${error.message}. Subscribe to \`failures$\` of a client to see all failures`;
-    process.emitWarning(text, { code: 'CHARTMESH_NOTIFY_FAILED' });
+    const text = `the notify ${preview(type)} failed: ${errorLine(error.message)}. Subscribe to \`failures$\` of a client to see all failures`;
+    warnProcess(text, 'CHARTMESH_NOTIFY_FAILED');
   }
 }
 

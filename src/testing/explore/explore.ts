@@ -1,6 +1,7 @@
 /** Searches all runs of a scenario up to a number of faults, those with fewer faults first. */
 import { type AnyKind, definitionOf } from '../../durable/kind.ts';
 import { EXPLORE } from '../../limits/explore.ts';
+import { warnProcess } from '../../system/output.ts';
 import { checkArguments } from './core/arguments.ts';
 import { NO_FAULTS, planOf } from './core/choices.ts';
 import { ExploreError } from './core/explore-error.ts';
@@ -73,7 +74,7 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   const fallback = typeof quick === 'string' ? quick : null;
   if (fallback !== null && options.prune !== false) {
     const message = `explore needs the full simulation, which is many times slower, because ${fallback}`;
-    process.emitWarning(message, { code: 'CHARTMESH_SLOW_SEARCH' });
+    warnProcess(message, 'CHARTMESH_SLOW_SEARCH');
   }
   const searched = typeof quick === 'string' ? await search(full, scope, options, quick) : quick;
   assertTested(searched, only);
@@ -95,7 +96,7 @@ function warnOfExpired({ expiredReads }: Findings, kinds: readonly AnyKind[]): v
       `explore has passed, but the invariant "${invariant}" saw no state of an entity of '${kind}', ` +
       `because ${option} had deleted it. Unless the invariant tests that deletion, give the ` +
       `scenario a forMs below ${isSooner ? 'both' : option}`;
-    process.emitWarning(message, { code: 'CHARTMESH_EXPIRED_STATE' });
+    warnProcess(message, 'CHARTMESH_EXPIRED_STATE');
   }
 }
 

@@ -2,6 +2,7 @@
 import { preview } from '../../errors.ts';
 import { WEB } from '../../limits/web.ts';
 import type { Clock } from '../../ports.ts';
+import { warnProcess } from '../../system/output.ts';
 import { isTree, type Tree, treeOf } from './json-tree.ts';
 
 export interface KeptView {
@@ -93,11 +94,9 @@ export class KeptViews {
       this.#warnedAt.set(limit, now);
       const cause = `The views of ${this.#purpose} exceed ${100 * share}% of limits.${limit} (${limits[limit]})`;
       const effect = `the caller ${preview(caller)} gets whole views instead of changes`;
-      process.emitWarning(
+      warnProcess(
         `${cause}, so ${effect}. Raise that limit of web(), or shorten the views.`,
-        {
-          code: 'CHARTMESH_WEB_WHOLE_VIEWS',
-        },
+        'CHARTMESH_WEB_WHOLE_VIEWS',
       );
     }
     return false;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { failureText } from '../../../src/cli/terminal/failures.ts';
+import { failureText, NoEffectError } from '../../../src/cli/terminal/failures.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
 
 test('the `show` command that an error suggests for a halted entity quotes the key as a single shell word', () => {
@@ -26,3 +26,18 @@ test.each([
     expect(failureText(error, false)).toContain(remedy);
   },
 );
+
+test.each([false, true])('the message of a failure hides secrets (JSON: %s)', (isJson) => {
+  const cause = new Error('no login with password=tulip');
+  const quoting = new NoEffectError(`users/ann@example.com: ${cause.message}`, '', cause.message);
+  expect(failureText(cause, isJson)).toContain('Error: no login with password=[hidden]');
+  expect(failureText(quoting, isJson)).toContain(
+    'ann@example.com: no login with password=[hidden]',
+  );
+});
+
+test('the message of an `EntityError` escapes the control characters of its key', () => {
+  const error = new EntityError('orders/a\nb\u202e', 'timeout', 'no');
+  expect(error.message).toContain('The event for orders/a\\nb\\u202e failed');
+  expect(error.entity).toBe('orders/a\nb\u202e');
+});

@@ -56,3 +56,12 @@ test('a duration is parsed from forms such as 1.5h', () => {
   const read = ['30s', '1.5h', '2 d'].map((text) => readDuration('older', text));
   expect(read).toEqual([30_000, 5_400_000, 172_800_000]);
 });
+
+test.each([
+  [false, "{ name: 'a\\u202eb' }\n"],
+  [true, '{"name":"a\\u202eb"}\n'],
+])('a printed value shows a bidirectional override as an escape (JSON: %s)', (isJson, text) => {
+  const written: string[] = [];
+  new Printer({ write: (line) => written.push(line) }, isJson).value({ name: 'a\u202eb' });
+  expect(written).toEqual([text]);
+});

@@ -7,6 +7,7 @@
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { DURABLE } from '../../../limits/durable.ts';
+import { warnProcess } from '../../../system/output.ts';
 import { type Connections, quoted } from './connections.ts';
 import { failure, failureOf, stateOf } from './failure.ts';
 
@@ -127,9 +128,9 @@ where t.tgrelid = to_regclass('chartmesh_shard') and t.tgname = 'chartmesh_forma
 export async function warnOfStrayFunction(connections: Connections, schema: string): Promise<void> {
   const [[name] = []] = await connections.run(STRAY_FUNCTION, [], DURABLE.slowStatementMs);
   if (!name) return;
-  process.emitWarning(
+  warnProcess(
     `A dump of the schema ${quoted(schema)} cannot be restored, because the function ${name} has ` +
       `not moved with the tables. Run: alter function ${name} set schema ${quoted(schema)}`,
-    { code: 'CHARTMESH_STORE_FUNCTION' },
+    'CHARTMESH_STORE_FUNCTION',
   );
 }

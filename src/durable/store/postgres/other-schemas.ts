@@ -4,6 +4,7 @@
  */
 import { StoreError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
+import { warnProcess } from '../../../system/output.ts';
 import { type Connections, quoted } from './connections.ts';
 
 /**
@@ -34,12 +35,12 @@ export async function warnOfOtherSchema(connections: Connections, cluster: strin
     });
   for (const [schema] of await rowsOf(READABLE_SCHEMAS)) {
     if (!schema || (await rowsOf(anyEntityIn(schema), cluster)).length === 0) continue;
-    process.emitWarning(
+    warnProcess(
       `The store creates new, empty tables, but the schema ${quoted(schema)} has entities of ` +
         `the cluster ${preview(cluster)}. To use these, pass { schema: ` +
         `${JSON.stringify(schema)} } to postgresStore. Without that option, ?schema= applies ` +
         'only if you pass a URL, and not if you pass a pool.',
-      { code: 'CHARTMESH_STORE_SCHEMA' },
+      'CHARTMESH_STORE_SCHEMA',
     );
     return;
   }

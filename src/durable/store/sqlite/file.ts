@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
+import { warnProcess } from '../../../system/output.ts';
 import { unwrapped } from '../typed-name.ts';
 
 const NAME = 'sqlite';
@@ -55,7 +56,7 @@ export function warnOfOtherFile(typed: string, path: string): void {
   const message =
     `sqliteStore takes its argument literally and opens ${JSON.stringify(path)}, but commands such as \`chartmesh ls\` ${reading}. ` +
     'Pass a plain path. If the opened file already contains entities, first stop all nodes, and rename it together with its -wal and -shm files.';
-  process.emitWarning(message, { code: 'CHARTMESH_STORE_URL' });
+  warnProcess(message, 'CHARTMESH_STORE_URL');
 }
 
 function pathInCommands(typed: string): string | null {

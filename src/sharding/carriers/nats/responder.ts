@@ -7,7 +7,9 @@ import {
   TransportClosedError,
 } from '../../../errors/sharding.ts';
 import type { Clock } from '../../../ports.ts';
+import { errorLine } from '../../../redaction/error-redactor.ts';
 import { runWithoutContext } from '../../../system/no-context.ts';
+import { warnProcess } from '../../../system/output.ts';
 import { utf8Text } from '../../envelope/bytes.ts';
 import { writeFailure } from '../../envelope/failure.ts';
 import type { CarriedAnswer, RequestFrame, ShardSubscriber } from '../../requests/carrier.ts';
@@ -109,8 +111,8 @@ export class NatsResponder {
   dropped(cause: Error): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `NATS drops the answers of this node: ${cause.message}. Allow the node's NATS user to publish to that subject`;
-    process.emitWarning(text, { code: 'CHARTMESH_ANSWERS_DROPPED' });
+    const text = `NATS drops the answers of this node: ${errorLine(cause.message)}. Allow the node's NATS user to publish to that subject`;
+    warnProcess(text, 'CHARTMESH_ANSWERS_DROPPED');
   }
 
   /** Sends the queued replies: requesters on another server may still be waiting for them. */

@@ -1,0 +1,96 @@
+/** The rule by which chartmesh hides secrets in each error that it logs or prints. */
+import { isDate } from '../codec/realm.ts';
+import { isCollection, Walk } from '../codec/walk.ts';
+import { isError, redactedTextOf } from '../errors/short-text.ts';
+import { ClusterError } from '../errors.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
+import { singleLine } from '../support/single-line.ts';
+import { FailureSecrets } from './failure-secrets.ts';
+import { isResponse } from './http-requests.ts';
+import { quotableBy } from './quoted-secrets.ts';
+import {
+  type Enter,
+  HIDDEN,
+  type IsSecret,
+  isSecretName,
+  redacted,
+  secretsIn,
+  withoutQuoted,
+} from './redaction.ts';
+
+const COPY_LIMITS = { maxDepth: 16, maxValues: 10_000, cut: () => HIDDEN, visitsMapKeys: true };
+
+export class ErrorRedactor {
+  readonly #isSecret: IsSecret;
+  readonly #secrets: FailureSecrets;
+  /** Hides the known secrets in a text about the error, and anything else that looks like one. */
+  readonly text: (text: string) => string;
+
+  /**
+   * `handled` is the data that the failed code was handling, such as a message, or the
+   * `FailureSecrets` of that data. Only its secrets are retained, because the data may be large,
+   * and may change later.
+   */
+  constructor(error: unknown, isSecret: IsSecret = isSecretName, handled?: unknown) {
+    this.#isSecret = isSecret;
+    this.#secrets = secretsOf(error, isSecret, handled);
+    this.text = this.#secrets.hide;
+  }
+
+  /** Copies the error for a logger, which prints its stack, its causes and all other fields. */
+  copy(error: unknown): unknown {
+    const format = { walk: new Walk(COPY_LIMITS), convert: this.#convert, hideInError: this.text };
+    try {
+      return fieldsOf(redacted({ error }, this.#isSecret, format)).error;
+    } catch {
+      // A getter of the error has thrown.
+      return HIDDEN;
+    }
+  }
+
+  readonly #convert = (part: unknown, enter: Enter): unknown => {
+    if (typeof part !== 'object' || part === null || isDate(part)) return part;
+    if (isError(part)) return this.#copyOfError(part, enter);
+    if (ArrayBuffer.isView(part)) return `${part.byteLength} bytes`;
+    // No field name marks the secrets in the body of a response, or in the buffers of a socket.
+    const { status, statusCode, on } = fieldsOf(part);
+    if (isResponse(part)) return enter(part, { status: status ?? statusCode });
+    if (typeof on === 'function') return HIDDEN;
+    return isPlain(part) || isCollection(part) ? enter(part) : enter(part, { ...part });
+  };
+
+  #copyOfError(error: Error, enter: Enter): unknown {
+    const { name, message, code, cause, errors } = fieldsOf(error);
+    const given = Object.entries({ code, cause, errors }).filter(([, each]) => each !== undefined);
+    const fields = enter(error, { ...error, name, message, ...Object.fromEntries(given) });
+    if (!isPlain(fields)) return fields;
+    // A frame such as `token.js:12:5` looks like a named secret, so only known values are hidden.
+    const frames = (error.stack ?? '').replace(error.message, '').match(/\n +at .*/g) ?? [];
+    const trace = withoutQuoted(frames.join(''), this.#secrets.values);
+    const stack = `${fields.name}: ${fields.message}${trace}`;
+    const copy = Object.assign(new Error(''), fields, { stack });
+    // The methods of other classes may need private fields, which the copy lacks.
+    return ClusterError.is(error)
+      ? Object.setPrototypeOf(copy, Object.getPrototypeOf(error))
+      : copy;
+  }
+}
+
+/** Describes an error in one short line without its secrets, for the text of a warning. */
+export function errorLine(error: unknown, isSecret?: IsSecret): string {
+  return singleLine(redactedTextOf(error, new ErrorRedactor(error, isSecret).text));
+}
+
+function secretsOf(error: unknown, isSecret: IsSecret, handled: unknown): FailureSecrets {
+  const quotable = quotableBy(error);
+  if (handled === undefined) return new FailureSecrets(quotable, isSecret);
+  try {
+    const isSearched = handled instanceof FailureSecrets;
+    const values = isSearched ? handled.values : secretsIn(handled, isSecret);
+    if (isSearched && quotable.length === 0) return handled;
+    return new FailureSecrets([...new Set([...quotable, ...values])], isSecret);
+  } catch {
+    // The data is the application's own object, whose getters may throw.
+    return new FailureSecrets(quotable, isSecret);
+  }
+}

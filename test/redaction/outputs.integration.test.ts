@@ -3,8 +3,13 @@ import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { consoleHandler } from '../../src/console/index.ts';
-import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
-import { type ClusterConfig, ClusterNotStartedError, createCluster } from '../../src/index.ts';
+import { check, defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import {
+  type ClusterConfig,
+  ClusterNotStartedError,
+  createCluster,
+  type StoreClusterConfig,
+} from '../../src/index.ts';
 import { ErrorRedactor } from '../../src/redaction/error-redactor.ts';
 import { Client, keyHandler, memoryTransport, Node } from '../../src/sharding/index.ts';
 import type { ServerHandler } from '../../src/sharding/requests/transport.ts';
@@ -16,6 +21,7 @@ const SECRET = 'tulip-harbour-7';
 const MESSAGE = `no login at postgres://shop:${SECRET}@db`;
 const REDACTED = 'no login at postgres://shop:[hidden]@db';
 
+type Config = Partial<ClusterConfig & StoreClusterConfig>;
 type Log = (...parts: unknown[]) => void;
 const loggerOf = (log: Log) => ({ debug: log, info: log, warn: log, error: log });
 
@@ -26,27 +32,27 @@ function fail(): never {
 const failing = createMachine({ on: { go: { actions: fail } } });
 const kind = defineKind({ name: 'logins', machine: failing });
 
-async function startNode(config: Partial<ClusterConfig> = {}) {
+async function startNode(config: Config = {}) {
   const cluster = createCluster();
   onTestFinished(() => cluster.stop());
   await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: await freePort(), ...config });
   return { cluster, id: cluster.getLocalNodeId() };
 }
 
-async function failActor(config: Partial<ClusterConfig>): Promise<void> {
+async function failActor(config: Config): Promise<void> {
   const { cluster } = await startNode(config);
   cluster.actors.behaviors.register('login', failing);
   (await cluster.actors.spawn('login')).send({ type: 'go' });
 }
 
-async function failEntity(config: Partial<ClusterConfig>) {
+async function failEntity(config: Config) {
   const node = await startNode({ store: memoryStore(), ...config });
   const login = await entities(node.cluster, kind).create('l-1');
   await login.send({ type: 'go' });
   return node;
 }
 
-async function failObserver(config: Partial<ClusterConfig>): Promise<void> {
+async function failObserver(config: Config): Promise<void> {
   const { cluster } = await startNode(config);
   cluster.waitUntil(Promise.resolve().then(fail));
 }
@@ -111,6 +117,24 @@ const WAYS: Readonly<Record<string, readonly [string, (log: Log) => Promise<unkn
   ],
   "the console's logger": ['console.failed', (log) => failConsole(loggerOf(log))],
   "the console's default log": ['console.failed', () => failConsole()],
+  'the findings that `chartmesh check` prints': [
+    'correct migrate[1]',
+    async (log) => {
+      const store = memoryStore();
+      const { cluster } = await startNode({ store });
+      const machine = createMachine({ context: { pin: 'walrus' } });
+      await entities(cluster, defineKind({ name: 'logins', machine })).create('l-1');
+      const migrate = {
+        1: (): never => {
+          throw new Error(`${MESSAGE} with walrus`);
+        },
+      };
+      const next = defineKind({ name: 'logins', machine, version: 2, migrate });
+      const { findings } = await check(next, { store });
+      expect(findings[0]?.remedy).not.toContain('walrus');
+      log(findings);
+    },
+  ],
   'the failure of a command': [
     'chartmesh: ',
     async (log) => {

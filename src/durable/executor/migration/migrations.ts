@@ -3,6 +3,8 @@
  * never looks at the machine; `reconcile.ts` checks the result against it.
  */
 import { fieldsOf } from '../../../fields.ts';
+import { withQuotable } from '../../../redaction/quoted-secrets.ts';
+import { isSecretName, secretsIn } from '../../../redaction/redaction.ts';
 import { runContained } from '../../../system/no-context.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
@@ -202,7 +204,8 @@ function guarded(from: number, old: unknown, run: () => unknown): unknown {
   try {
     result = runContained(run);
   } catch (cause) {
-    throw new IncompatibilityError(failedMigration(from, 'has thrown', cause));
+    const quoting = withQuotable(cause, secretsIn(old, isSecretName));
+    throw new IncompatibilityError(failedMigration(from, 'has thrown', quoting));
   }
   if (!hasCopiedReference(result)) return result;
   const what =

@@ -199,7 +199,7 @@ commits, and entities then continue from their older state.`,
         shown: [['lost jobs', 'lost jobs']],
       },
       releases: {
-        about: 'Random busy applications run on this build and on the last two releases',
+        about: 'Random busy applications run on this build and on released ones',
         shown: [['applications with a regression', 'cases with a regression']],
       },
       rolling: {

@@ -30,10 +30,6 @@ const READING_MS = 1_000;
 const SETTLING_MS = 100;
 /** For a step of the order, also on a busy machine. */
 const ORDER_MS = 20_000;
-/** Node.js 20 has no SQLite, and the driver that installs without a compiler has an old one. */
-const OLD_SQLITE_NOTE =
-  '\nThe demo used only a temporary file, but SQLite before 3.51.3, as installed here, can very rarely\n' +
-  'damage a file that processes share, so use Node.js 24.16 or later, or PostgreSQL, for real data.';
 
 const options = readOptions({ stay: flag, durable: flag, transitions: flag });
 const openedAtMs = clockMs();
@@ -122,7 +118,6 @@ async function show() {
       `a killed node noticed in ${whole(noticedMs)}, back in ${whole(backMs)}, ` +
       `a goodbye heard in ${whole(heardMs)}.`,
   );
-  if (stage.hasOldSqlite) console.log(OLD_SQLITE_NOTE);
 }
 
 async function stay() {

@@ -397,6 +397,10 @@ export interface OpenOptions {
   readonly environment?: string | null | undefined;
   /** Replaces the stored environment instead of comparing it. */
   readonly adopts?: boolean | undefined;
+  /** The kinds for which a node opens the store. By default, it may be for any kind. */
+  readonly kinds?: readonly string[] | undefined;
+  /** Called before the file or the tables of a new store are created. A rejection prevents that. */
+  readonly beforeCreation?: (() => Promise<void>) | undefined;
 }
 
 /** The part of a store that a node uses. The stores of `chartmesh/durable` implement it. */

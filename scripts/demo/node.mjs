@@ -40,8 +40,6 @@ cluster.onNodeUp(({ id }) => tell({ type: 'up', id }));
 cluster.onNodeDown((id, reason) => tell({ type: 'down', id, reason }));
 cluster.events$.subscribe((event) => {
   if (event.type === 'session.opened') tell({ type: 'life', id: event.nodeId, uid: event.uid });
-  if (event.type === 'warning' && event.code === 'CHARTMESH_OLD_SQLITE')
-    tell({ type: 'old sqlite' });
 });
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, onSignal);

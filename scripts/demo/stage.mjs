@@ -7,8 +7,6 @@ const PATIENCE_MS = 8_000;
 const LEAVE_MS = 3_000;
 
 export class Stage {
-  /** Whether a node has warned that its version of SQLite is not safe for a shared file. */
-  hasOldSqlite = false;
   #players = new Map();
   #waiting = new Set();
   #onMove;
@@ -36,8 +34,6 @@ export class Stage {
       execArgv: [
         // Some releases of Node.js warn that their SQLite is new.
         '--disable-warning=ExperimentalWarning',
-        // Each node would print this warning. The demo explains it once, from `hasOldSqlite`.
-        '--disable-warning=CHARTMESH_OLD_SQLITE',
       ],
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
@@ -117,9 +113,6 @@ export class Stage {
         break;
       case 'failed':
         player.failure = message.message;
-        break;
-      case 'old sqlite':
-        this.hasOldSqlite = true;
         break;
       case 'life':
         player.peers.set(nameOf(message.id), { upAtMs: null, uid: message.uid });

@@ -114,11 +114,8 @@ export class StoreSetupError extends ClusterError {
 /**
  * A kind is served from its own store, while the cluster's store has entities of that kind.
  *
- * A kind that is given another store begins empty, unless `chartmesh move` has taken it there.
- * Without that command, delete its rows from `chartmesh_shard` in the old database. Otherwise a
- * node of that database may post there until it has a link to a node of the kind. Such posts are
- * forwarded only by a node that serves some kind from the old database, and later posts may
- * overtake them.
+ * A node refuses to let a kind begin empty in that way. So this is reported only if the kind's own
+ * store has served it before, or if it was allowed to begin empty.
  *
  * If a kind is given the database of its senders, messages in transit stay in the column `cargo` of
  * `chartmesh_relay`, which `entity.troubled` reports. They are delivered when the kind is served

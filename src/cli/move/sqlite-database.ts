@@ -2,6 +2,7 @@
  * A SQLite file as the source of a move. Nodes that serve other kinds can keep writing to the file
  * between the move's transactions.
  */
+import { Checkpoints } from '../../durable/store/sqlite/checkpoints.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver } from '../../durable/store/sqlite/driver.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
@@ -13,6 +14,7 @@ import { conditionOf, type Database, type Part, type Value } from './database.ts
 export class SqliteDatabase implements Database {
   readonly isPostgres = false;
   readonly #connection: Connection;
+  readonly #checkpoints: Checkpoints;
   readonly #clock: Clock;
   readonly #tables: readonly SourceTable[];
 
@@ -21,6 +23,7 @@ export class SqliteDatabase implements Database {
     this.#clock = clock;
     connection.exec(`pragma busy_timeout = 0; pragma ${connection.schema}.synchronous = full`);
     this.#tables = tablesIn(connection);
+    this.#checkpoints = new Checkpoints(connection);
   }
 
   static async use<T>(path: string, clock: Clock, use: (database: Database) => Promise<T>) {
@@ -28,7 +31,8 @@ export class SqliteDatabase implements Database {
     const patiently = <R>(work: () => R) => retryWhileBusy(clock, work, DURABLE.openTimeoutMs);
     const connection = await patiently(() => Connection.open(driver, path));
     try {
-      return await use(await patiently(() => new SqliteDatabase(connection, clock)));
+      const database = await patiently(() => new SqliteDatabase(connection, clock));
+      return await use(database).finally(() => database.#checkpoints.close());
     } finally {
       connection.close();
     }
@@ -75,6 +79,7 @@ export class SqliteDatabase implements Database {
     try {
       const result = await work();
       this.#connection.exec('commit');
+      this.#checkpoints.runIfDue();
       return result;
     } catch (error) {
       try {

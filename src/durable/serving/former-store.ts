@@ -4,7 +4,9 @@
  * kind, by SQL or from a process that knows only the kind's name, and this class forwards them.
  */
 import { MessagesWaitError } from '../../errors/durable.ts';
-import { StoreError } from '../../errors/stores.ts';
+import { StoreError, StoreSetupError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
+import { schedulerNameOf } from '../../inventory/schedules.ts';
 import type { Clock } from '../../ports.ts';
 import { pause } from '../../support/timers.ts';
 import { forwardAll } from '../inbox/forwarding.ts';
@@ -27,6 +29,8 @@ export interface FormerStoreHost {
   /** The session with which this node serves kinds from the cluster's store, if it does. */
   serving(): Promise<StoreSession> | undefined;
   open(): Promise<StoreSession>;
+  /** Whether the cluster's store has entities of the kind, not counting deleted ones. */
+  hasEntities(kind: string): Promise<boolean>;
   /** The session of the store from which this node serves the kind, if it does. */
   homeOf(kind: string): StoreSession | undefined;
   /** Called when messages have been forwarded to the kind. */
@@ -61,7 +65,8 @@ export class FormerStore {
 
   /**
    * Call it before the node serves the kind from another store than the cluster's. It rejects if
-   * the kind was moved elsewhere, and otherwise forwards the posts that have waited for the kind.
+   * the kind was moved elsewhere or would leave its entities behind, and otherwise forwards the
+   * posts that have waited for the kind.
    *
    * @throws StoreSetupError, StoreError
    */
@@ -94,6 +99,21 @@ export class FormerStore {
     return true;
   }
 
+  /**
+   * Whether the kind has entities and shards in the cluster's store, and neither in `target`, which
+   * is null if it has no tables yet. A store has the shards of each kind that it has ever served.
+   *
+   * @throws StoreError
+   */
+  async wouldBeginEmpty(kind: string, target: StoreSession | null): Promise<boolean> {
+    const source = await this.#open();
+    if ((await source.states(kind)).length === 0) return false;
+    if (target && ((await target.states(kind)).length > 0 || (await hasShards(target, kind)))) {
+      return false;
+    }
+    return (await hasShards(source, kind)) && this.#host.hasEntities(kind);
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#alarm.stop();
@@ -104,6 +124,9 @@ export class FormerStore {
     const [source, target] = [await this.#open(), own.session];
     if (source.id === target.id || !hasMoveMarks(source)) return;
     const mark = (await source.moveMarks()).get(kind);
+    if (mark === undefined && (await this.wouldBeginEmpty(kind, target))) {
+      throw emptyStartError(own, kind);
+    }
     if (mark === undefined || mark.state === 'arriving') return;
     if (mark.state !== 'moved') throw movedError(own.name, kind, mark);
     if (mark.other.id !== target.id && !(await hasKind(target, kind, mark))) {
@@ -172,7 +195,25 @@ export class FormerStore {
 async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
   const mark = hasMoveMarks(store) ? (await store.moveMarks()).get(kind) : undefined;
   if (mark) return mark.state === 'moved';
-  return (await store.shards()).every((shard) => shard.kind !== kind);
+  return !(await hasShards(store, kind));
+}
+
+async function hasShards(store: StoreSession, kind: string): Promise<boolean> {
+  return (await store.shards()).some((shard) => shard.kind === kind);
+}
+
+export function emptyStartError(
+  { name, cluster }: Pick<OwnStore, 'name' | 'cluster'>,
+  kind: string,
+) {
+  const problem = `the kind ${preview(kind)} would begin empty in it, but has entities in the cluster's store`;
+  const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
+  const kinds = [kind, schedulerNameOf(kind)].map(literal).join(', ');
+  const hint =
+    "Remove the kind's option `store`, or transfer the entities with `chartmesh move`. To begin " +
+    "empty, stop the kind on all nodes, and run this in the cluster's store: " +
+    `delete from chartmesh_shard where cluster = ${literal(cluster)} and kind in (${kinds})`;
+  return new StoreSetupError(name, 'moved', problem, hint);
 }
 
 /**
@@ -185,5 +226,5 @@ async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
 async function hasKind(store: StoreSession, kind: string, mark: MoveMark): Promise<boolean> {
   if (hasMoveMarks(store) && wasMovedHere(await store.moveMarks(), kind)) return true;
   if ((await store.states(kind)).length > 0) return true;
-  return mark.lastId === undefined && (await store.shards()).some((shard) => shard.kind === kind);
+  return mark.lastId === undefined && hasShards(store, kind);
 }

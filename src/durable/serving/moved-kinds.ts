@@ -3,13 +3,14 @@ import type { NodeRun } from '../../actors/actors.ts';
 import { StoreError, StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
+import type { OpenOptions } from '../../ports.ts';
 import { readMessage } from '../ownership/messages.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { hasMoveMarks, movedError } from '../store/move-marks.ts';
 import { openSession } from '../store/wrappers.ts';
-import { FormerStore, type FormerStoreHost } from './former-store.ts';
+import { emptyStartError, FormerStore, type FormerStoreHost } from './former-store.ts';
 
 export interface MovedKindsHost extends Pick<FormerStoreHost, 'homeOf'> {
   mesh(): EntityMesh;
@@ -42,6 +43,9 @@ export class MovedKinds {
         if (store === null) throw new StoreError('cluster', 'closed', 'undone');
         return openSession(store, clusterName, ports.clock, { environment: environment ?? null });
       },
+      hasEntities: async (kind) =>
+        (await host.clusterStore()?.clustersWith(kind, ports.clock))?.includes(clusterName) ??
+        false,
       arrived: (kind) => {
         const mesh = host.mesh();
         for (const node of mesh.routes.nodes) mesh.notifyKind(node, kind);
@@ -101,6 +105,20 @@ export class MovedKinds {
         ? `the schema ${preview(address.schema)} of the database ${preview(address.database)}`
         : 'the store that it was given';
     await this.#former.admit(kind, { name: store.name, label, cluster: this.#cluster, session });
+  }
+
+  /**
+   * The options with which to open a store for these kinds. They keep a new store from being
+   * created if `admit` would then refuse all of the kinds.
+   */
+  openOptions(store: EntityStore, kinds: readonly string[]): OpenOptions {
+    const ofCluster = this.#host.clusterStore();
+    if (ofCluster === null || ofCluster === store || ofCluster.name === 'memory') return { kinds };
+    const beforeCreation = async () => {
+      for (const kind of kinds) if (!(await this.#former.wouldBeginEmpty(kind, null))) return;
+      if (kinds[0]) throw emptyStartError({ name: store.name, cluster: this.#cluster }, kinds[0]);
+    };
+    return { kinds, beforeCreation };
   }
 
   /** Call it with the error that keeps this node from serving the kind. */

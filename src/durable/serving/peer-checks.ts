@@ -1,15 +1,11 @@
 /** Warns of the risks that arise from the other nodes on a store, as their leases describe them. */
 import { FeedsDifferError, LimitsDifferError } from '../../errors/node-differences.ts';
-import type { Warning } from '../../node/charts/node-config.ts';
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 import { type Served, servedIn } from '../store/served.ts';
 
 export interface PeerChecksHost {
   readonly node: string;
-  /** Why several nodes should not share the store, if they should not. */
-  readonly sharingRisk: string | undefined;
   isOwn(lease: LeaseId): boolean;
-  warn(warning: Warning): void;
   troubled(kind: string, error: unknown): void;
 }
 
@@ -26,14 +22,12 @@ export class PeerChecks {
 
   /** Called after each renewal, with all leases of the store. */
   renewed(leases: readonly LeaseRow[]): void {
-    const { node, sharingRisk, isOwn, warn } = this.#host;
+    const { node, isOwn } = this.#host;
     const others = leases.filter(({ name }) => name !== node);
     // A killed node keeps its lease for a while, so only a renewal shows that a node is running.
     const running = others.filter(({ life, beat }) => beat > (this.#beats.get(life) ?? beat));
     this.#beats = new Map(others.map(({ life, beat }) => [life, beat]));
     if (running.length === 0) return;
-    if (sharingRisk !== undefined && this.#isNew('store'))
-      warn({ code: 'CHARTMESH_OLD_SQLITE', message: sharingRisk });
     for (const { serves } of leases.filter(({ life }) => isOwn(life))) {
       for (const own of serves) {
         if (own.feeds || own.limits) for (const lease of running) this.#compare(own, lease);

@@ -1,5 +1,8 @@
 /** The names of stores as they come from env files and shells. */
-import { resolve } from 'node:path';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { postgresStore, sqliteStore } from '../../../src/durable/index.ts';
 
@@ -13,9 +16,50 @@ function warningsOf(create: () => unknown): unknown[] {
   return warned.mock.calls.map(([message]) => message);
 }
 
+/** Changes to an empty folder for the rest of the test. */
+function enterNewFolder(): void {
+  const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'chartmesh-names-'))];
+  process.chdir(folder);
+  onTestFinished(() => {
+    process.chdir(before);
+    rmSync(folder, { recursive: true });
+  });
+}
+
+function refusalOf(create: () => unknown): string {
+  try {
+    create();
+  } catch (error) {
+    expect(error).toMatchObject({ code: 'STORE_SETUP', reason: 'invalid' });
+    return `${Object(error).message}. ${Object(error).hint}`;
+  }
+  return 'accepted';
+}
+
+test.each([
+  'sqlite:shop.db',
+  'sqlite::memory:',
+  'jdbc:sqlite:shop.db',
+  '"shop.db"',
+  '"shop.db',
+  './"shop.db"',
+  'shop.db\r',
+  ' shop.db',
+  URL,
+  `"${URL}"`,
+])('sqliteStore(%j) refuses to create a file, and does not quote the name', (typed) => {
+  enterNewFolder();
+  const refusal = refusalOf(() => sqliteStore(typed));
+  expect(refusal).toContain('Pass sqliteStore() a plain path');
+  expect(refusal).not.toContain('sesame');
+  expect(readdirSync('.')).toEqual([]);
+});
+
 test.each(['sqlite:shop.db', '"shop.db"', "'file:shop.db'", 'shop.db\r', ' shop.db'])(
-  'sqliteStore(%j) warns once, and names its own file and that of the commands',
+  'sqliteStore(%j) accepts an existing file, and warns once that the commands open another',
   (typed) => {
+    enterNewFolder();
+    writeFileSync(typed, '');
     const [own, other] = [typed, 'shop.db'].map((name) => JSON.stringify(resolve(name)));
     expect(warningsOf(() => sqliteStore(typed))).toEqual([
       expect.stringContaining(
@@ -25,13 +69,15 @@ test.each(['sqlite:shop.db', '"shop.db"', "'file:shop.db'", 'shop.db\r', ' shop.
   },
 );
 
-test('sqliteStore warns that `sqlite::memory:` is a file', () => {
+test('sqliteStore warns that `sqlite::memory:` is a file, if that exists', () => {
+  enterNewFolder();
+  writeFileSync('sqlite::memory:', '');
   expect(warningsOf(() => sqliteStore('sqlite::memory:'))).toEqual([
     expect.stringContaining('`chartmesh ls` refuse the same value'),
   ]);
 });
 
-test.each(['my shop.db', 'file:other.db', `"${URL}"`])(
+test.each(['my shop.db', 'file:other.db', "ann's.db", './a:b.db', 'C:\\shop.db'])(
   'sqliteStore(%j) prints nothing',
   (typed) => {
     expect(warningsOf(() => sqliteStore(typed))).toEqual([]);
@@ -47,7 +93,6 @@ test.each([
 });
 
 test.each([
-  ['?schema=a?sslmode=verify-full', 'has a second ?'],
   ['?sslmode=disable ', 'has a space after its sslmode'],
   ['?sslmode=disable &schema=a', 'has a space after its sslmode'],
   ['?password=sesame ', 'ends with a space'],
@@ -56,6 +101,24 @@ test.each([
   expect(warnings).toEqual([expect.stringContaining(text)]);
   expect(warnings[0]).not.toContain('sesame');
 });
+
+test.each([
+  ['?application_name=shop?sslmode=verify-full', false],
+  ['??sslmode=verify-full', false],
+  ['?schema=shop?password=sesame', true],
+])('a URL with %j is refused without its password, also in a pool', (query, isInSchema) => {
+  for (const database of [URL + query, new pg.Pool({ connectionString: URL + query })]) {
+    const refusal = refusalOf(() => postgresStore(database));
+    expect(refusal).toContain('has a second ?');
+    expect(refusal).not.toContain('sesame');
+    expect(refusal.includes('alter schema')).toBe(isInSchema);
+  }
+});
+
+test.each(['?schema=a&sslmode=verify-full', '?password=a%3Fb=c', '?password=why?'])(
+  'a URL with %j is accepted',
+  (query) => expect(refusalOf(() => postgresStore(URL + query))).toBe('accepted'),
+);
 
 test.each([
   [undefined, 'the connection string or `pg` Pool is undefined'],

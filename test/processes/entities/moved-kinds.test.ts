@@ -58,6 +58,13 @@ describePostgres('a kind that `chartmesh move` moves to another database', () =>
     return { main, own, worker, ledgers };
   }
 
+  /** Serves the kind as the store of another node, which does not know the kind's entities. */
+  async function serveOnce(store: EntityStore) {
+    const early = await startNode('early', store);
+    await early.serve().started;
+    await early.cluster.stop();
+  }
+
   const seenBy = (ledgers: ReturnType<Awaited<ReturnType<typeof startNode>>['serve']>) =>
     expect.poll(async () => (await ledgers.get('l-1').snapshot(PATIENT))?.context.seen);
 
@@ -141,9 +148,7 @@ describePostgres('a kind that `chartmesh move` moves to another database', () =>
   test('cannot be served from a third store that served it before the move, and the SQL in the error’s hint lifts the refusal', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
-    const early = worker.serve(own.store);
-    await early.started;
-    await early.stop();
+    await serveOnce(own.store);
     await move(main, await newDatabase());
     await main.sql(`insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
       select 'other', kind, key, born, revision, at, body from chartmesh_history
@@ -225,9 +230,7 @@ describePostgres('a kind that `chartmesh move` moves to another database', () =>
   test('refuses posts to a store that is not the move’s target, even if that store has served the kind before', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
-    const early = worker.serve(own.store);
-    await early.started;
-    await early.stop();
+    await serveOnce(own.store);
     await move(main, await newDatabase());
     const refused = worker.serve(own.store);
     await expect(refused.started).rejects.toMatchObject({ reason: 'moved' });

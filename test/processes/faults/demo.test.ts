@@ -39,23 +39,17 @@ test('the demo shows an order that ships after its node is killed, the return of
   expect(stdout).toMatch(/=> b is up everywhere \d+ ms after its process began; uid \w+ became/);
   expect(stdout).toMatch(/=> a and b report c down \(graceful_shutdown\) after \d+ ms; c exited/);
   expect(stdout).toMatch(
-    /\nShown in \d+\.\d s: mesh complete \d+ ms after .*,\na killed node noticed in \d+ ms, back in \d+ ms, a goodbye heard in \d+ ms\.\n(\nThe demo used only a temporary file.*\n.*\n)?$/,
+    /\nShown in \d+\.\d s: mesh complete \d+ ms after .*,\na killed node noticed in \d+ ms, back in \d+ ms, a goodbye heard in \d+ ms\.\n$/,
   );
-  // The note about an old SQLite is left out where it would be false.
-  if ((process.versions.sqlite ?? '0').localeCompare('3.51.3', 'en', { numeric: true }) >= 0) {
-    expect(stdout).not.toContain('SQLite before');
-  }
   // Plain lines that fit a terminal, since this is a pipe.
   expect(stdout).not.toContain('\u001b');
   expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
 });
 
-test('with an old SQLite the demo explains the risk once, and prints no warning', async () => {
+test('with an old SQLite the demo prints no warning', async () => {
   const demo = run(['scripts/demo.mjs'], ONLY_LIBSQL);
   expect(await demo.exit(), demo.log).toBe(0);
   expect(demo.stderr).toBe('');
-  expect(demo.stdout.match(/SQLite before 3\.51\.3/g)).toHaveLength(1);
-  expect(demo.stdout).toMatch(/so use Node\.js 24\.16 or later, or PostgreSQL, for real data\.\n$/);
   expect(Math.max(...demo.stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
 });
 

@@ -1,10 +1,10 @@
 /** Finds the tables of a store, and creates or upgrades them. */
 import { StoreError, StoreSetupError, unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits/durable.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, OpenOptions } from '../../../ports.ts';
 import { type Connections, quoted } from './connections.ts';
 import { stateOf } from './failure.ts';
-import { warnOfOtherSchema } from './other-schemas.ts';
+import { checkOtherSchemas, refusePublicTables } from './new-schema.ts';
 import { POSTGRES_FORMAT, POSTGRES_SCHEMA } from './schema.ts';
 import type { Row } from './statement.ts';
 
@@ -72,13 +72,16 @@ export async function prepareTables(
   schema: string | null,
   cluster: string,
   clock: Clock,
-  mustExist = false,
+  options: OpenOptions & { readonly hasSchemaOption: boolean },
 ): Promise<Tables> {
   const until = clock.now() + DURABLE.openTimeoutMs;
   const found = await find(connections);
-  if (mustExist && !found?.isUpToDate) throw unusedStore('postgres');
-  if (found === null) await warnOfOtherSchema(connections, cluster);
-  else await checkUsable(connections);
+  if (options.mustExist && !found?.isUpToDate) throw unusedStore('postgres');
+  if (found === null) {
+    await options.beforeCreation?.();
+    if (!options.hasSchemaOption) await refusePublicTables(connections);
+    await checkOtherSchemas(connections, schema, cluster, options);
+  } else await checkUsable(connections);
   for (let isDone = found?.isUpToDate; !isDone; ) {
     try {
       await connections.script(await scriptFor(connections, schema));

@@ -3,6 +3,7 @@
  * includes the string, since it may hold a password.
  */
 import { MissingPackageError } from '../../../errors/sharding.ts';
+import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
 import { unwrapped } from '../typed-name.ts';
 
@@ -21,6 +22,7 @@ export interface PostgresUrl {
   readonly connectTimeoutMs: number | undefined;
   /** True for `channel_binding=require`, which `pg` ignores in a URL. */
   readonly bindsChannel: boolean;
+  readonly hasSecondQuestionMark: boolean;
   /** A warning for each part of the URL that probably does not work as its author expects. */
   readonly warnings: readonly string[];
 }
@@ -29,10 +31,6 @@ const UNENFORCED_BINDING =
   "The URL's channel_binding=require is not enforced: `pg` 8.14 or later uses channel binding if " +
   'the server offers it, but also connects without. Set sslmode=verify-full, which authenticates ' +
   'the server by its certificate, and remove channel_binding to end this warning.';
-
-const SECOND_QUESTION_MARK =
-  'The URL has a second ?, so what follows it, such as an sslmode, is not read as a parameter. ' +
-  'Join parameters with &, and write a ? inside a value as %3F.';
 
 const TRAILING_SPACE =
   'The URL ends with a space, which `pg` reads as part of the last value, whereas the commands ' +
@@ -82,6 +80,7 @@ export function parseUrl(text: unknown): PostgresUrl | null {
     schema: searchParams.get('schema') ?? undefined,
     connectTimeoutMs,
     bindsChannel,
+    hasSecondQuestionMark: /.\?\w+=/.test(search),
     warnings: [
       ...(timeout && connectTimeoutMs === undefined
         ? [
@@ -89,10 +88,19 @@ export function parseUrl(text: unknown): PostgresUrl | null {
           ]
         : []),
       ...(bindsChannel ? [UNENFORCED_BINDING] : []),
-      ...(/.\?\w+=/.test(search) ? [SECOND_QUESTION_MARK] : []),
       ...spaceWarnings(text),
     ],
   };
+}
+
+/** The error does not quote the schema, whose name may end with a `password` parameter. */
+export function secondQuestionMarkError({ schema }: PostgresUrl): StoreSetupError {
+  const problem = 'the URL has a second ?, so what follows it, such as an sslmode, has no effect';
+  const rename = schema?.includes('?')
+    ? ' If nodes have run with this URL, the name of their schema includes the ? and what follows it. Stop them, and rename it: alter schema "NAME?REST" rename to "NAME"'
+    : '';
+  const hint = `Join parameters with &, and write a ? inside a value as %3F.${rename}`;
+  return new StoreSetupError('postgres', 'invalid', problem, hint);
 }
 
 function spaceWarnings(text: string): readonly string[] {

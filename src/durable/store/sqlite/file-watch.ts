@@ -40,9 +40,13 @@ export class FileWatch {
    * @throws StoreError
    */
   check(outcome: StoreOutcome): void {
-    this.#problem ??= this.#changedFile();
-    if (this.#problem === null) return;
+    if (this.isIntact) return;
     throw new StoreError('sqlite', 'file_changed', outcome, { cause: this.#problem });
+  }
+
+  get isIntact(): boolean {
+    this.#problem ??= this.#changedFile();
+    return this.#problem === null;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -43,13 +43,24 @@ export function nameInCommands(typed: string): string {
   return name.replace(/^~(?=\/)/, () => homedir());
 }
 
+/** A quote at either end, or a scheme such as `sqlite:`, which is longer than a drive letter. */
+const MISTYPED = /^["']|["']$|^(?!file:)[a-z][\w+.-]+:/i;
+
 /**
- * Warns if the commands read `typed` as another file than `path`, which `sqliteStore` opens. The
- * store cannot follow the commands, because a running application has its entities in `path`.
+ * Refuses to create `path` if `typed` is probably not meant literally. If the file exists, an
+ * application has its entities there, so this only warns if the commands would open another file.
+ *
+ * @throws StoreSetupError
  */
-export function warnOfOtherFile(typed: string, path: string): void {
+export function checkName(typed: string, path: string): void {
   const other = pathInCommands(typed);
-  // The URL of a database server may contain a password, which the warning would print.
+  if ((other !== path || MISTYPED.test(typed)) && !existsSync(path)) {
+    // The value is not quoted, because it may be the URL of a server, with a password.
+    const problem =
+      'the name of its new file has quotes or white space around it, or a prefix such as `sqlite:` or `~`';
+    const hint = 'Pass sqliteStore() a plain path, such as shop.db, or a `file:` URL.';
+    throw new StoreSetupError(NAME, 'invalid', problem, hint);
+  }
   if (other === path || /:[^/\\]*@|password=/i.test(typed)) return;
   const reading =
     other === null ? 'refuse the same value' : `read the same value as ${JSON.stringify(other)}`;

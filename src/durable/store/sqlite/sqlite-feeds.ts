@@ -9,6 +9,7 @@ import {
   type WaitingEntry,
 } from '../feed-session.ts';
 import { isUnmoved } from '../move-marks.ts';
+import type { Checkpoints } from './checkpoints.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf, isBusy } from './failure.ts';
 import { withNames } from './handler-sql.ts';
@@ -89,6 +90,7 @@ export function dropSteps(statements: Statements, queue: string): number {
 
 export interface FeedFile {
   readonly connection: Connection;
+  readonly checkpoints: Checkpoints;
   readonly cluster: string;
   readonly clock: Clock;
   /** Checks that the open database file has not been deleted or replaced. @throws StoreError */
@@ -153,7 +155,7 @@ export class FeedScheduler {
   }
 
   async #lock(): Promise<Connection> {
-    const { clock, connection, check } = this.#file;
+    const { clock, connection, checkpoints, check } = this.#file;
     const until = clock.now() + DURABLE.slowStatementMs;
     let delayMs = Math.min(this.#idleUntil - clock.now(), DURABLE.statementTimeoutMs);
     for (; ; delayMs = FEEDS.sqliteGiveWayMs) {
@@ -161,7 +163,7 @@ export class FeedScheduler {
       if (this.#isClosed) throw failure('closed', 'undone');
       try {
         check();
-        this.#second ??= connection.second();
+        this.#second ??= checkpoints.configure(connection.second());
         this.#second.exec('begin immediate');
         return this.#second;
       } catch (error) {
@@ -209,6 +211,7 @@ class SqliteFeedTransaction implements FeedTransaction {
 
   async commit(): Promise<void> {
     this.#run((connection) => connection.exec('commit'));
+    this.#file.checkpoints.runIfDue();
     this.#end();
     await this.#file.sync();
   }

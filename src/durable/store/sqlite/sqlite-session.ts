@@ -13,10 +13,10 @@ import {
   timeoutOfWritesMs,
 } from '../storable.ts';
 import { type Operation, TableSession, type Tables } from '../table-session.ts';
+import type { Checkpoints } from './checkpoints.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf } from './failure.ts';
 import { FileWatch } from './file-watch.ts';
-import { sharingRiskOf } from './sharing-risk.ts';
 import { FeedScheduler } from './sqlite-feeds.ts';
 import { SqliteTables } from './sqlite-tables.ts';
 import { Transactions } from './transactions.ts';
@@ -28,16 +28,17 @@ const NAME = 'sqlite';
 export interface OpenFile {
   readonly connection: Connection;
   readonly wal: WalFile | null;
+  readonly checkpoints: Checkpoints;
   /** The store id, from the table chartmesh_store. */
   readonly id: string;
 }
 
 export class SqliteSession extends TableSession {
-  readonly sharingRisk: string | undefined;
   readonly #connection: Connection;
   readonly #tables: SqliteTables;
   readonly #transactions: Transactions;
   readonly #wal: WalFile | null;
+  readonly #checkpoints: Checkpoints;
   readonly #watch: FileWatch;
   readonly #reads: BatchQueue<ReadRequest, ReadResult>;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
@@ -45,16 +46,17 @@ export class SqliteSession extends TableSession {
   readonly #running = new Set<Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
-  constructor({ connection, wal, id }: OpenFile, cluster: string, clock: Clock) {
+  constructor({ connection, wal, checkpoints, id }: OpenFile, cluster: string, clock: Clock) {
     super(NAME, id);
     this.#connection = connection;
     this.#wal = wal;
-    this.sharingRisk = wal === null ? undefined : sharingRiskOf(connection);
+    this.#checkpoints = checkpoints;
     this.#watch = new FileWatch(connection);
     this.#tables = new SqliteTables(connection, cluster, id);
     this.#transactions = new Transactions(connection, clock);
     this.#feeds = new FeedScheduler({
       connection,
+      checkpoints,
       cluster,
       clock,
       check: () => this.#watch.check('undone'),
@@ -105,21 +107,8 @@ export class SqliteSession extends TableSession {
     await Promise.all([this.#feeds.close(), this.#reads.close(), this.#writes.close()]);
     await Promise.allSettled(this.#running);
     await this.#wal?.close();
-    this.#checkpoint();
+    this.#checkpoints.close(this.#watch.isIntact);
     this.#connection.close();
-  }
-
-  /**
-   * Checkpoints the WAL into the database file before the connection closes. Closing does that by
-   * itself only if no other connection has the file open.
-   */
-  #checkpoint(): void {
-    try {
-      this.#watch.check('undone');
-      this.#connection.pragma('wal_checkpoint(passive)');
-    } catch {
-      // A failed checkpoint loses nothing: the commits stay in the WAL for the next start.
-    }
   }
 
   protected async run<Result>(
@@ -162,6 +151,7 @@ export class SqliteSession extends TableSession {
         return work(this.#tables);
       });
       if (isWriting) this.#watch.confirmCommit();
+      if (isWriting) this.#checkpoints.runIfDue();
       return done;
     }, limitMs);
     if (!isWriting) {

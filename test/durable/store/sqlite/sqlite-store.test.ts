@@ -38,7 +38,7 @@ describe('the file argument of `sqliteStore`', () => {
   test.each([
     ['', 'a path'],
     [undefined, 'a path'],
-    ['https://example.org/a.db', 'mkdir'],
+    ['https://example.org/a.db', 'a plain path'],
     [new URL('https://example.org/a.db'), 'a path'],
     [':memory:', 'memoryStore()'],
   ])('cannot be %s', async (given, hint) => {

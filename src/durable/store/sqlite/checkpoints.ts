@@ -1,0 +1,89 @@
+/**
+ * Avoids SQLite's "WAL-reset bug" (sqlite.org/wal.html#walresetbug). If a commit resets the
+ * write-ahead log (WAL) while a checkpoint is starting on another connection, a later checkpoint
+ * skips that commit, which damages the file. No commit can happen while the write lock is held, so
+ * on the affected versions the store takes that lock for each checkpoint.
+ *
+ * `wal_checkpoint(full)` would not do, because it proceeds without the lock if the lock is busy.
+ * The checkpoint by which SQLite closes a file is safe, since it needs an exclusive lock.
+ */
+import { statSync } from 'node:fs';
+import type { Connection } from './connection.ts';
+
+/** About the size at which SQLite checkpoints by default. */
+const WAL_BYTES = 4 * 2 ** 20;
+/**
+ * How far the WAL may grow beyond the store's last checkpoint before the application's connection
+ * checkpoints by itself. The application may write while the store does not, or after it is closed.
+ */
+const SPARE_PAGES = 25_000;
+
+/** The fix is in 3.51.3, and was backported to 3.44.6 and 3.50.7. */
+export function hasWalResetBug(version: string): boolean {
+  const [major, minor = 0, patch = 0] = version.split('.').map(Number);
+  return major === 3 && minor <= 51 && patch < ({ 44: 6, 50: 7, 51: 3 }[minor] ?? Infinity);
+}
+
+export class Checkpoints {
+  readonly #connection: Connection;
+  readonly #wal: string;
+  readonly #needsLock: boolean;
+  /** False if SQLite checkpoints after commits, or if the application has turned that off. */
+  readonly #isManual: boolean;
+  /** Holds the write lock, because a connection cannot checkpoint within its own transaction. */
+  #locker: Connection | null = null;
+
+  constructor(connection: Connection) {
+    const [row] = connection.all<{ version: string }>('select sqlite_version() as version');
+    this.#connection = connection;
+    this.#wal = `${connection.file}-wal`;
+    this.#needsLock =
+      hasWalResetBug(row?.version ?? '') && connection.pragma('journal_mode') === 'wal';
+    this.#isManual = this.#needsLock && connection.pragma('wal_autocheckpoint') !== 0;
+    this.configure(connection);
+  }
+
+  /** Call it for each further connection that commits to the file. */
+  configure(connection: Connection): Connection {
+    if (!this.#isManual) return connection;
+    // SQLite truncates the WAL to this limit at each reset, so a larger file needs a checkpoint.
+    connection.exec(`pragma ${connection.schema}.journal_size_limit = ${WAL_BYTES};
+      pragma wal_autocheckpoint = ${connection.isShared ? SPARE_PAGES : 0}`);
+    return connection;
+  }
+
+  /** Call it after each commit. It never throws, since the commit has succeeded. */
+  runIfDue(): void {
+    if (this.#isManual) this.#runBeyond(WAL_BYTES);
+  }
+
+  /**
+   * Checkpoints a last time, unless the files on the disk are no longer those that are open. SQLite
+   * does that by itself only if no other connection has the file open.
+   */
+  close(isIntact = true): void {
+    if (isIntact) this.#runBeyond(0);
+    this.#locker?.close();
+  }
+
+  #runBeyond(bytes: number): void {
+    const connection = this.#connection;
+    try {
+      const { size } = statSync(this.#wal);
+      if (size <= bytes) return;
+      if (this.#needsLock) this.#locker ??= connection.second();
+      this.#locker?.exec('begin immediate');
+      try {
+        connection.pragma('wal_checkpoint(passive)');
+      } finally {
+        this.#locker?.exec('rollback');
+      }
+      if (!this.#isManual || !connection.isShared) return;
+      // A long read keeps the WAL from being reset, however often it is checkpointed.
+      const pages = Math.ceil(size / Number(connection.pragma('page_size')));
+      connection.exec(`pragma wal_autocheckpoint = ${pages + SPARE_PAGES}`);
+    } catch {
+      // The commits stay in the WAL. If another process has the lock, it checkpoints next.
+    }
+  }
+}

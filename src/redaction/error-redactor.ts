@@ -68,11 +68,10 @@ export class ErrorRedactor {
     const frames = (error.stack ?? '').replace(error.message, '').match(/\n +at .*/g) ?? [];
     const trace = withoutQuoted(frames.join(''), this.#secrets.values);
     const stack = `${fields.name}: ${fields.message}${trace}`;
-    const copy = Object.assign(new Error(''), fields, { stack });
     // The methods of other classes may need private fields, which the copy lacks.
-    return ClusterError.is(error)
-      ? Object.setPrototypeOf(copy, Object.getPrototypeOf(error))
-      : copy;
+    const prototype = ClusterError.is(error) ? Object.getPrototypeOf(error) : Error.prototype;
+    // `new Error` would capture a stack, which takes longer than the redaction.
+    return Object.setPrototypeOf({ ...fields, stack }, prototype);
   }
 }
 

@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import type { LocalCluster } from '../../src/api/cluster.ts';
+import { createGuest } from '../../src/index.ts';
 import {
   CertificateAuthority,
   describeCertificates,
@@ -76,7 +77,16 @@ describeCertificates('after `setTls`', () => {
     const { a, b, ends, peers } = await threeNodes([ofA, ofB, ofC], 10_000);
     b.setTls(authority.issue('b', NAMES));
     a.setTls({ ...ofA, crl: authority.revocationList(1, ofB.cert) });
-    await expect.poll(() => ends).toEqual(['b replaced']);
+    await expect.poll(() => new Set(ends)).toEqual(new Set(['b replaced']));
     expect(peers().sort()).toEqual(['b', 'c']);
+  });
+
+  it('a guest with a new certificate renews its link, because no node can dial it', async () => {
+    const { a, ends } = await threeNodes([ofA, ofB, ofC], 10_000);
+    const tls = authority.issue('guest', NAMES);
+    const guest = await createGuest({ tls, seeds: [a.getLocalNodeId()] });
+    onTestFinished(() => guest.stop());
+    guest.setTls(authority.issue('guest', NAMES));
+    await expect.poll(() => ends).toEqual(['g replaced']);
   });
 });

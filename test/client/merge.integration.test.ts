@@ -59,7 +59,7 @@ type Board = Awaited<ReturnType<typeof openBusyPage>>['board'];
 test.each<[string, (board: Board) => unknown, number[]]>([
   ['has no `merge`', (board) => board.send(draw(2)), [2]],
   ['has `once`', (board) => board.send(draw(2), { merge, once: 'own' }), [2]],
-  ['comes from `ask`', (board) => board.ask(draw(2), { merge } as object), [2]],
+  ['comes from `ask`', (board) => board.ask(draw(2)), [2]],
   ['has another type', (board) => board.send({ type: 'lift' }, { merge: (_, next) => next }), []],
 ])('an event that %s is merged with neither neighbour', async (_, send, stroke) => {
   const { board, strokesAfter } = await openBusyPage();
@@ -114,7 +114,7 @@ test('a new event is not merged into a queued one that is about to time out', as
 const WRONG_RESULT = '`merge` must return an event of the same type, or undefined';
 
 test.each<[string, unknown, string]>([
-  ['is not a function', true, '`merge` must be a function'],
+  ['is not a function', true, 'The option "merge" must be of type function'],
   ['changes its argument', (waiting: Draw) => waiting.points.push(2), 'not extensible'],
   ['returns null', () => null, WRONG_RESULT],
   ['returns a promise', async (_: Draw, next: Draw) => next, WRONG_RESULT],

@@ -18,8 +18,14 @@ export class Revocations extends Part<Parts> {
   #anchors: TrustAnchors | null = null;
   readonly #closeAt = new WeakMap<Session, number>();
 
-  replace(anchors: TrustAnchors): void {
+  /**
+   * With `isOwnNew`, this node has a new certificate. It then renews its links, because a peer that
+   * learns of the old one's revocation may be unable to dial it, as nobody dials a guest.
+   */
+  replace(anchors: TrustAnchors, isOwnNew: boolean): void {
     this.#anchors = anchors;
+    const { renewals, sessions } = this.parts;
+    if (isOwnNew) for (const session of sessions.ofNodes) renewals.begin(session);
     this.sweep(this.parts.clock.now());
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { parseConfig } from '../../../src/api/config/config.ts';
 import { memoryStore } from '../../../src/durable/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { localNode, startedNode } from '../local-nodes.ts';
@@ -16,6 +17,11 @@ describe('a node without a secret', () => {
       expect(warnings).toEqual([expect.stringContaining('listens only on 127.0.0.1')]);
     },
   );
+
+  it('listens on its `advertiseHost` if that is another loopback address', () => {
+    const options = { nodeName: 'a', advertiseHost: '127.0.0.2' };
+    expect(parseConfig(options, { isExposed: true }).host).toBe('127.0.0.2');
+  });
 
   it.each([
     [

@@ -122,6 +122,7 @@ test.each([
   ['a byte order mark', `\ufeff${SECRET}\r\n`, SECRET],
   ['UTF-16', utf16(`${SECRET}\r\n`), SECRET],
   ['bytes that are not text', Buffer.alloc(32, 0xfe), Buffer.alloc(32, 0xfe)],
+  ['such bytes, which the node has read as text', Buffer.alloc(32, 0xfe), '\ufffd'.repeat(32)],
 ])('`--secret-file` accepts a file with %s', async (_, content, clusterSecret) => {
   const node = await LocalNode.start({ nodeName: 'shop', clusterSecret });
   const args = ['--seed', node.id, '--secret-file', fileWith(content)];

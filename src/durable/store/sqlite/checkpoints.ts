@@ -1,10 +1,11 @@
 /**
  * Avoids SQLite's "WAL-reset bug" (sqlite.org/wal.html#walresetbug). If a commit resets the
  * write-ahead log (WAL) while a checkpoint is starting on another connection, a later checkpoint
- * skips that commit, which damages the file. No commit can happen while the write lock is held, so
- * on the affected versions the store takes that lock for each checkpoint.
+ * skips that commit, which damages the file. So on the affected versions, the store keeps a second
+ * connection in a transaction during each checkpoint. A read is enough: if it uses the WAL, no
+ * commit can reset that, and otherwise it reads only the file, so the checkpoint can copy nothing.
  *
- * `wal_checkpoint(full)` would not do, because it proceeds without the lock if the lock is busy.
+ * `wal_checkpoint(full)` would not do, because it proceeds without its lock if the lock is busy.
  * The checkpoint by which SQLite closes a file is safe, since it needs an exclusive lock.
  */
 import { statSync } from 'node:fs';
@@ -12,6 +13,8 @@ import type { Connection } from './connection.ts';
 
 /** About the size at which SQLite checkpoints by default. */
 const WAL_BYTES = 4 * 2 ** 20;
+/** Beyond this size a checkpoint blocks other writers, whose commits keep it from catching up. */
+const BLOCKING_BYTES = 8 * WAL_BYTES;
 /**
  * How far the WAL may grow beyond the store's last checkpoint before the application's connection
  * checkpoints by itself. The application may write while the store does not, or after it is closed.
@@ -30,7 +33,7 @@ export class Checkpoints {
   readonly #needsLock: boolean;
   /** False if SQLite checkpoints after commits, or if the application has turned that off. */
   readonly #isManual: boolean;
-  /** Holds the write lock, because a connection cannot checkpoint within its own transaction. */
+  /** Holds the transaction, because a connection cannot checkpoint within one of its own. */
   #locker: Connection | null = null;
 
   constructor(connection: Connection) {
@@ -72,8 +75,11 @@ export class Checkpoints {
       const { size } = statSync(this.#wal);
       if (size <= bytes) return;
       if (this.#needsLock) this.#locker ??= connection.second();
-      this.#locker?.exec('begin immediate');
+      const blocks = bytes === 0 || size > BLOCKING_BYTES;
+      this.#locker?.exec(blocks ? 'begin immediate' : 'begin');
       try {
+        // A plain `begin` takes its lock only with the first read.
+        this.#locker?.exec('pragma schema_version');
         connection.pragma('wal_checkpoint(passive)');
       } finally {
         this.#locker?.exec('rollback');

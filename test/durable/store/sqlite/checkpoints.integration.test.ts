@@ -1,7 +1,7 @@
-/** On a version of SQLite with the WAL-reset bug, no checkpoint runs without the write lock. */
+/** On a version of SQLite with the WAL-reset bug, no commit resets the log during a checkpoint. */
 import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { sqliteStore } from '../../../../src/durable/index.ts';
 import { Checkpoints, hasWalResetBug } from '../../../../src/durable/store/sqlite/checkpoints.ts';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
@@ -34,19 +34,30 @@ test('the versions before 3.51.3 have the bug, except those with the backport', 
   expect([...affected, ...fixed].filter(hasWalResetBug)).toEqual(affected);
 });
 
-test.each(['runIfDue', 'close'] as const)(
-  '`%s` does not checkpoint while another connection has the write lock',
-  (method) => {
+test.each([
+  ['runIfDue', 5, 'appended'],
+  ['runIfDue', 33, 'blocked'],
+  ['close', 5, 'blocked'],
+] as const)(
+  'as `%s` starts a checkpoint of %i MB, a commit that would reset the log is %s',
+  (method, megabytes, expected) => {
     const file = newFile();
     const [own, other] = [open(file), open(file)];
     const checkpoints = new Checkpoints(own);
-    fill(own, 5);
-    other.exec('begin immediate');
+    new Checkpoints(other);
+    fill(own, megabytes);
+    let outcome = 'blocked';
+    vi.spyOn(own, 'pragma').mockImplementation((name) => {
+      if (!name.startsWith('wal_checkpoint')) return 0;
+      other.exec('pragma busy_timeout = 0');
+      other.pragma('wal_checkpoint(passive)');
+      fill(other, 1);
+      outcome = megabytesOf(`${file}-wal`) > megabytes ? 'appended' : 'reset';
+      return 0;
+    });
     checkpoints[method]();
-    expect(megabytesOf(file)).toBe(0);
-    other.exec('rollback');
-    new Checkpoints(other).close();
-    expect(megabytesOf(file)).toBe(5);
+    expect([outcome, megabytesOf(file)]).toEqual([expected, megabytes]);
+    if (method !== 'close') checkpoints.close();
   },
 );
 
@@ -86,7 +97,7 @@ test('the writes of a store keep the log bounded, and postpone the checkpoints o
   expect(Connection.share(database).pragma('wal_autocheckpoint')).toBeGreaterThan(25_000);
 });
 
-test('the transaction of a feed checkpoints only with the write lock, and keeps the log bounded', async () => {
+test('the transaction of a feed causes no automatic checkpoint, and keeps the log bounded', async () => {
   const file = newFile();
   const session = await ownerOf(sqliteStore(new Database(file)));
   const feed = await session.beginFeed('audit', 1_000);

@@ -6,7 +6,7 @@ import { ClusterError } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { singleLine } from '../support/single-line.ts';
 import { FailureSecrets } from './failure-secrets.ts';
-import { isResponse } from './http-requests.ts';
+import { isRequest, isResponse } from './http-requests.ts';
 import { quotableBy } from './quoted-secrets.ts';
 import {
   type Enter,
@@ -49,20 +49,30 @@ export class ErrorRedactor {
   }
 
   readonly #convert = (part: unknown, enter: Enter): unknown => {
+    // A function may have fields of its own, or be a `toJSON` that returns the original's.
+    if (typeof part === 'function') return '[function]';
     if (typeof part !== 'object' || part === null || isDate(part)) return part;
     if (isError(part)) return this.#copyOfError(part, enter);
     if (ArrayBuffer.isView(part)) return `${part.byteLength} bytes`;
     // No field name marks the secrets in the body of a response, or in the buffers of a socket.
-    const { status, statusCode, on } = fieldsOf(part);
-    if (isResponse(part)) return enter(part, { status: status ?? statusCode });
+    const { on } = fieldsOf(part);
+    if (isResponse(part)) return enter(part, summaryOf(part));
     if (typeof on === 'function') return HIDDEN;
+    if ('toJSON' in part) return fieldsOf(enter(part, { shown: shownBy(part) })).shown;
     return isPlain(part) || isCollection(part) ? enter(part) : enter(part, { ...part });
   };
 
   #copyOfError(error: Error, enter: Enter): unknown {
-    const { name, message, code, cause, errors } = fieldsOf(error);
+    const { message, code, cause, errors } = fieldsOf(error);
+    // The copy lacks the class, so its name must say what the class was.
+    const name = (error.name === 'Error' && error.constructor?.name) || error.name;
     const given = Object.entries({ code, cause, errors }).filter(([, each]) => each !== undefined);
-    const fields = enter(error, { ...error, name, message, ...Object.fromEntries(given) });
+    const fields = enter(error, {
+      ...ownFields(error),
+      name,
+      message,
+      ...Object.fromEntries(given),
+    });
     if (!isPlain(fields)) return fields;
     // A frame such as `token.js:12:5` looks like a named secret, so only known values are hidden.
     const frames = (error.stack ?? '').replace(error.message, '').match(/\n +at .*/g) ?? [];
@@ -73,6 +83,29 @@ export class ErrorRedactor {
     // `new Error` would capture a stack, which takes longer than the redaction.
     return Object.setPrototypeOf({ ...fields, stack }, prototype);
   }
+}
+
+/** What a logger would print of the value. A class may hide a secret with its `toJSON`. */
+function shownBy(value: object): unknown {
+  const { toJSON } = fieldsOf(value);
+  return typeof toJSON === 'function' ? toJSON.call(value) : { ...value };
+}
+
+/** The error of an HTTP client may hold the body of its request under any name. */
+function ownFields(error: Error): object {
+  const fields = Object.entries(fieldsOf(shownBy(error)));
+  const hasRequest = [...fields, ...Object.entries(fieldsOf(fieldsOf(error).response))].some(
+    ([name, value]) => isRequest(name, value),
+  );
+  const isKept = ([name, value]: [string, unknown]) =>
+    typeof value !== 'object' || value === null || isRequest(name, value) || isResponse(value);
+  return Object.fromEntries(hasRequest ? fields.filter(isKept) : fields);
+}
+
+function summaryOf(response: object): object {
+  const { status, statusCode, code, message } = fieldsOf(response);
+  const fields = Object.entries({ status: status ?? statusCode, code, message });
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
 }
 
 /** Describes an error in one short line without its secrets, for the text of a warning. */

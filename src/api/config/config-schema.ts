@@ -109,7 +109,7 @@ const secret = v.pipe(
   v.union([v.string(), v.custom<Uint8Array>(isBytes)], 'must be a string or a Uint8Array'),
   v.check(
     (value) => value.length > 0,
-    'must not be empty; to run without a secret, omit the option',
+    'must not be empty; set the variable or the file that it comes from',
   ),
   v.check(
     (value) => value.length <= FIXED.maxSecretLength,

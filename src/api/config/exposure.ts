@@ -4,11 +4,11 @@ import { isLoopback } from '../../membership/address.ts';
 import { type ResolvedConfig, requiresAuth } from './config.ts';
 
 /**
- * A variable in the syntax of a shell, Kubernetes, a template or Windows, or the string that
- * JavaScript makes of an unset one.
+ * A variable in the syntax of a shell, Kubernetes, a template or Windows; a gap such as `<secret>`;
+ * the string that JavaScript makes of an unset variable or a promise; or nothing but quotes.
  */
 const PLACEHOLDER =
-  /^["']?(\$\{.+\}|\$\(.+\)|\$[A-Z_][A-Z\d_]*|\{\{.+\}\}|%[A-Z_][A-Z\d_]*%|undefined|null)["']?$/;
+  /^["']?(\$\{.+\}|\$\(.+\)|\$[A-Z_][A-Z\d_]*|\{\{.+\}\}|%[A-Z_][A-Z\d_]*%|<[\w -]+>|undefined|null|\[object \w+\]|)["']?$/;
 
 const NEW_SECRET = 'such as the output of `openssl rand -hex 32`';
 

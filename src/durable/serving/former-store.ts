@@ -3,6 +3,7 @@
  * store records where `chartmesh move` has moved a kind. It may also still receive posts for the
  * kind, by SQL or from a process that knows only the kind's name, and this class forwards them.
  */
+
 import { MessagesWaitError } from '../../errors/durable.ts';
 import { StoreError, StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
@@ -11,6 +12,7 @@ import type { Clock } from '../../ports.ts';
 import { pause } from '../../support/timers.ts';
 import { forwardAll } from '../inbox/forwarding.ts';
 import type { StoreSession } from '../store/entity-store.ts';
+import type { StoreAddress } from '../store/letters.ts';
 import {
   hasMoveMarks,
   type MoveMark,
@@ -29,6 +31,8 @@ export interface FormerStoreHost {
   /** The session with which this node serves kinds from the cluster's store, if it does. */
   serving(): Promise<StoreSession> | undefined;
   open(): Promise<StoreSession>;
+  /** The location of the cluster's store, once it is open. */
+  address(): StoreAddress | null;
   /** Whether the cluster's store has entities of the kind, not counting deleted ones. */
   hasEntities(kind: string): Promise<boolean>;
   /** The session of the store from which this node serves the kind, if it does. */
@@ -125,7 +129,7 @@ export class FormerStore {
     if (source.id === target.id || !hasMoveMarks(source)) return;
     const mark = (await source.moveMarks()).get(kind);
     if (mark === undefined && (await this.wouldBeginEmpty(kind, target))) {
-      throw emptyStartError(own, kind);
+      throw emptyStartError(own, kind, this.#host.address());
     }
     if (mark === undefined || mark.state === 'arriving') return;
     if (mark.state !== 'moved') throw movedError(own.name, kind, mark);
@@ -205,14 +209,17 @@ async function hasShards(store: StoreSession, kind: string): Promise<boolean> {
 export function emptyStartError(
   { name, cluster }: Pick<OwnStore, 'name' | 'cluster'>,
   kind: string,
+  source: StoreAddress | null,
 ) {
   const problem = `the kind ${preview(kind)} would begin empty in it, but has entities in the cluster's store`;
   const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
   const kinds = [kind, schedulerNameOf(kind)].map(literal).join(', ');
+  const schema = source?.store === 'postgres' ? `"${source.schema.replaceAll('"', '""')}".` : '';
+  // The target of `move` must be PostgreSQL.
+  const move = name === 'postgres' ? ', or transfer the entities with `chartmesh move`' : '';
   const hint =
-    "Remove the kind's option `store`, or transfer the entities with `chartmesh move`. To begin " +
-    "empty, stop the kind on all nodes, and run this in the cluster's store: " +
-    `delete from chartmesh_shard where cluster = ${literal(cluster)} and kind in (${kinds})`;
+    `Remove the kind's option \`store\`${move}. To begin empty, stop the kind on all nodes, and run ` +
+    `this in the cluster's store: delete from ${schema}chartmesh_shard where cluster = ${literal(cluster)} and kind in (${kinds})`;
   return new StoreSetupError(name, 'moved', problem, hint);
 }
 

@@ -43,6 +43,7 @@ export class MovedKinds {
         if (store === null) throw new StoreError('cluster', 'closed', 'undone');
         return openSession(store, clusterName, ports.clock, { environment: environment ?? null });
       },
+      address: () => host.clusterStore()?.addressOf(clusterName) ?? null,
       hasEntities: async (kind) =>
         (await host.clusterStore()?.clustersWith(kind, ports.clock))?.includes(clusterName) ??
         false,
@@ -116,7 +117,8 @@ export class MovedKinds {
     if (ofCluster === null || ofCluster === store || ofCluster.name === 'memory') return { kinds };
     const beforeCreation = async () => {
       for (const kind of kinds) if (!(await this.#former.wouldBeginEmpty(kind, null))) return;
-      if (kinds[0]) throw emptyStartError({ name: store.name, cluster: this.#cluster }, kinds[0]);
+      const own = { name: store.name, cluster: this.#cluster };
+      if (kinds[0]) throw emptyStartError(own, kinds[0], ofCluster.addressOf(this.#cluster));
     };
     return { kinds, beforeCreation };
   }

@@ -369,7 +369,11 @@ describe('the error for an invalid cluster configuration', () => {
 describe('the error for an invalid `clusterSecret`', () => {
   const long = 'top-secret'.repeat(26);
   test.each<[string, unknown, string]>([
-    ['empty', '', 'clusterSecret must not be empty; to run without a secret, omit the option'],
+    [
+      'empty',
+      '',
+      'clusterSecret must not be empty; set the variable or the file that it comes from',
+    ],
     ['no secrets', [], 'clusterSecret must hold 1 to 4 secrets when it is an array'],
     [
       'five secrets',
@@ -379,7 +383,7 @@ describe('the error for an invalid `clusterSecret`', () => {
     [
       'one empty of two',
       ['top-secret', ''],
-      'clusterSecret[1] must not be empty; to run without a secret, omit the option',
+      'clusterSecret[1] must not be empty; set the variable or the file that it comes from',
     ],
     ['too long', long, 'clusterSecret must have at most 255 characters or bytes'],
     [

@@ -50,6 +50,10 @@ describe('a secret that is a placeholder', () => {
     '%CHARTMESH_SECRET%',
     '{{ .Values.secret }}',
     'undefined',
+    '[object Promise]',
+    '<your-secret-here>',
+    '""',
+    '\r',
     '"$CHARTMESH_SECRET"\n',
   ])('is refused by `start`, also in a list: %j', async (text) => {
     for (const clusterSecret of [text, [SECRET, text]])

@@ -126,3 +126,10 @@ test.each([
 ])('postgresStore(%j) says that the value is missing', (value, text) => {
   expect(() => postgresStore(value as string)).toThrow(text);
 });
+
+test.each(['tenant:42.db', 'run-2027-01-05T20:15:58.000Z.db'])(
+  '`sqliteStore` accepts the new file %s, whose colon is part of its name',
+  (name) => {
+    expect(sqliteStore(name).name).toBe('sqlite');
+  },
+);

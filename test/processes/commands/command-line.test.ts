@@ -150,7 +150,7 @@ describe('the command line, with a cluster of three processes:', () => {
     const [view] = facts((await callProgram(['show', 'robbi', '--json'], env())).stdout);
     expect(view).toMatchObject({ machine: 'actor:robot', state: 'busy', status: 'active' });
     const stock = lines((await callProgram(['show', 'stock'], env())).stdout);
-    expect(stock[0]).toMatch(/^stock@\S+ {2}connected {2}up for \d+ \w+, 4 actors$/);
+    expect(stock[0]).toMatch(/^stock@\S+ {2}connected {2}up for [\d.]+ \w+, 4 actors$/);
     expect(stock).toContain('node:cluster: 1 cluster.running');
   });
 

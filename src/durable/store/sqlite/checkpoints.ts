@@ -48,7 +48,8 @@ export class Checkpoints {
 
   /** Call it for each further connection that commits to the file. */
   configure(connection: Connection): Connection {
-    if (!this.#isManual) return connection;
+    // An application that has turned its own checkpoints off gets none from the store either.
+    if (!this.#needsLock || (connection.isShared && !this.#isManual)) return connection;
     // SQLite truncates the WAL to this limit at each reset, so a larger file needs a checkpoint.
     connection.exec(`pragma ${connection.schema}.journal_size_limit = ${WAL_BYTES};
       pragma wal_autocheckpoint = ${connection.isShared ? SPARE_PAGES : 0}`);
@@ -75,21 +76,26 @@ export class Checkpoints {
       const { size } = statSync(this.#wal);
       if (size <= bytes) return;
       if (this.#needsLock) this.#locker ??= connection.second();
-      const blocks = bytes === 0 || size > BLOCKING_BYTES;
-      this.#locker?.exec(blocks ? 'begin immediate' : 'begin');
-      try {
-        // A plain `begin` takes its lock only with the first read.
-        this.#locker?.exec('pragma schema_version');
-        connection.pragma('wal_checkpoint(passive)');
-      } finally {
-        this.#locker?.exec('rollback');
-      }
+      this.#checkpointIn('begin');
+      // Only what has been committed meanwhile is left, so writers are not blocked for long.
+      if (bytes === 0 || size > BLOCKING_BYTES) this.#checkpointIn('begin immediate');
       if (!this.#isManual || !connection.isShared) return;
       // A long read keeps the WAL from being reset, however often it is checkpointed.
       const pages = Math.ceil(size / Number(connection.pragma('page_size')));
       connection.exec(`pragma wal_autocheckpoint = ${pages + SPARE_PAGES}`);
     } catch {
       // The commits stay in the WAL. If another process has the lock, it checkpoints next.
+    }
+  }
+
+  #checkpointIn(begin: string): void {
+    this.#locker?.exec(begin);
+    try {
+      // A plain `begin` takes its lock only with the first read.
+      this.#locker?.exec('pragma schema_version');
+      this.#connection.pragma('wal_checkpoint(passive)');
+    } finally {
+      this.#locker?.exec('rollback');
     }
   }
 }

@@ -43,8 +43,8 @@ export function nameInCommands(typed: string): string {
   return name.replace(/^~(?=\/)/, () => homedir());
 }
 
-/** A quote at either end, or a scheme such as `sqlite:`, which is longer than a drive letter. */
-const MISTYPED = /^["']|["']$|^(?!file:)[a-z][\w+.-]+:/i;
+/** A quote at either end, or the URL of a database server. Other colons are part of the name. */
+const MISTYPED = /^["']|["']$|^jdbc:|^(?!file:)[a-z][\w+.-]+:\/\//i;
 
 /**
  * Refuses to create `path` if `typed` is probably not meant literally. If the file exists, an

@@ -96,6 +96,37 @@ describePostgres('the first start in a PostgreSQL schema', () => {
     },
   );
 
+  test('is refused without `schema` while `chartmesh` has entities, until `public` is chosen', async () => {
+    await hasOrder(inSchema('chartmesh'));
+    const { hint } = await hasOrder(postgresStore(url)).catch((error) => error);
+    expect(hint).toMatch(
+      /pass \{ schema: "chartmesh" \}.+ To begin empty, pass \{ schema: 'public' \}/,
+    );
+    expect(await hasOrder(inSchema('chartmesh'))).toBe(true);
+    expect(await hasOrder(inSchema('public'))).toBe(false);
+  });
+
+  test('of a kind’s own store begins empty after the SQL in its refusal, which names the schema', async () => {
+    await hasOrder(inSchema('chartmesh'));
+    const own = postgresStore(lab.pool(await lab.database()));
+    const { hint } = await hasOrder(inSchema('chartmesh'), own).catch((error) => error);
+    await sql(hint.slice(hint.indexOf('delete from')));
+    expect(await hasOrder(inSchema('chartmesh'), own)).toBe(false);
+  });
+
+  test('of a new kind’s own store warns of other kinds’ entities, since those kinds may follow it', async () => {
+    await hasOrder(inSchema('public'));
+    const { cluster } = await LocalNode.start({ nodeName: 'a' });
+    await entities(cluster, parcels, { store: inSchema('own') }).started;
+    expect(process.emitWarning).toHaveBeenCalledWith(
+      expect.stringContaining('"public" has entities'),
+      {
+        code: 'CHARTMESH_STORE_SCHEMA',
+      },
+    );
+    await cluster.stop();
+  });
+
   test('is not refused beside entities of another cluster, or in a tenant’s schema', async () => {
     await hasOrder(inSchema('ann'));
     expect(await hasOrder(inSchema('chartmesh'))).toBe(false);
@@ -109,7 +140,7 @@ describePostgres('the first start in a PostgreSQL schema', () => {
       store: postgresStore(lab.pool(await lab.database())),
     });
     const refused = entities(cluster, orders, { store: inSchema('orders') });
-    await expect(refused.started).rejects.toThrow('would begin empty in the new schema "orders"');
+    await expect(refused.started).rejects.toThrow('would begin empty in the schema "orders"');
     await expect(refused.get('o').post({ type: 'pay' })).rejects.toMatchObject({ delivered: 'no' });
     await entities(cluster, parcels, { store: inSchema('parcels') }).create('p');
     expect(await sql(SCHEMAS)).toEqual([['chartmesh'], ['parcels'], ['public']]);

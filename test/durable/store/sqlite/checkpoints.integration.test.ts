@@ -35,28 +35,29 @@ test('the versions before 3.51.3 have the bug, except those with the backport', 
 });
 
 test.each([
-  ['runIfDue', 5, 'appended'],
-  ['runIfDue', 33, 'blocked'],
-  ['close', 5, 'blocked'],
+  ['runIfDue', 5, ['appended'], 5],
+  ['runIfDue', 33, ['appended', 'blocked'], 34],
+  ['close', 5, ['appended', 'blocked'], 6],
 ] as const)(
-  'as `%s` starts a checkpoint of %i MB, a commit that would reset the log is %s',
-  (method, megabytes, expected) => {
+  'as `%s` starts each pass over a log of %i MB, a commit that would reset the log is %j',
+  (method, megabytes, expected, copied) => {
     const file = newFile();
     const [own, other] = [open(file), open(file)];
     const checkpoints = new Checkpoints(own);
     new Checkpoints(other);
     fill(own, megabytes);
-    let outcome = 'blocked';
+    const outcomes: string[] = [];
     vi.spyOn(own, 'pragma').mockImplementation((name) => {
       if (!name.startsWith('wal_checkpoint')) return 0;
       other.exec('pragma busy_timeout = 0');
       other.pragma('wal_checkpoint(passive)');
+      outcomes.push('blocked');
       fill(other, 1);
-      outcome = megabytesOf(`${file}-wal`) > megabytes ? 'appended' : 'reset';
+      outcomes[outcomes.length - 1] = megabytesOf(`${file}-wal`) > megabytes ? 'appended' : 'reset';
       return 0;
     });
     checkpoints[method]();
-    expect([outcome, megabytesOf(file)]).toEqual([expected, megabytes]);
+    expect([outcomes, megabytesOf(file)]).toEqual([expected, copied]);
     if (method !== 'close') checkpoints.close();
   },
 );

@@ -20,6 +20,8 @@ import {
 
 const COPY_LIMITS = { maxDepth: 16, maxValues: 10_000, cut: () => HIDDEN, visitsMapKeys: true };
 
+const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
 export class ErrorRedactor {
   readonly #isSecret: IsSecret;
   readonly #secrets: FailureSecrets;
@@ -59,7 +61,10 @@ export class ErrorRedactor {
     if (isResponse(part)) return enter(part, summaryOf(part));
     if (typeof on === 'function') return HIDDEN;
     if ('toJSON' in part) return fieldsOf(enter(part, { shown: shownBy(part) })).shown;
-    return isPlain(part) || isCollection(part) ? enter(part) : enter(part, { ...part });
+    if (isCollection(part)) return enter(part);
+    // Its class decides what a console shows of it, and may mask a secret.
+    if (INSPECT in part) return HIDDEN;
+    return isPlain(part) ? enter(part) : enter(part, { ...part });
   };
 
   #copyOfError(error: Error, enter: Enter): unknown {
@@ -88,7 +93,11 @@ export class ErrorRedactor {
 /** What a logger would print of the value. A class may hide a secret with its `toJSON`. */
 function shownBy(value: object): unknown {
   const { toJSON } = fieldsOf(value);
-  return typeof toJSON === 'function' ? toJSON.call(value) : { ...value };
+  try {
+    return typeof toJSON === 'function' ? toJSON.call(value) : { ...value };
+  } catch {
+    return HIDDEN;
+  }
 }
 
 /** The error of an HTTP client may hold the body of its request under any name. */

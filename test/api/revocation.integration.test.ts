@@ -1,3 +1,4 @@
+import { filter, firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import type { LocalCluster } from '../../src/api/cluster.ts';
 import { createGuest } from '../../src/index.ts';
@@ -88,5 +89,25 @@ describeCertificates('after `setTls`', () => {
     onTestFinished(() => guest.stop());
     guest.setTls(authority.issue('guest', NAMES));
     await expect.poll(() => ends).toEqual(['g replaced']);
+  });
+
+  it('a guest whose renewal was refused tries it again when it gets the next list', async () => {
+    const { a, ends } = await threeNodes([ofA, ofB, ofC], 10_000);
+    const tls = authority.issue('guest', NAMES);
+    const guest = await createGuest({ tls, seeds: [a.getLocalNodeId()], logger: false });
+    onTestFinished(() => guest.stop());
+    const refused = firstValueFrom(a.events$.pipe(filter(({ type }) => type === 'peer.refused')));
+    const renewed = authority.issue('guest', NAMES);
+    a.setTls({ ...ofA, crl: authority.revocationList(-1) });
+    guest.setTls(renewed);
+    await refused;
+    const crl = authority.revocationList(1, tls.cert);
+    a.setTls({ ...ofA, crl });
+    // A call has no effect until the guest has learned of the refusal.
+    const afterSetTls = () => {
+      guest.setTls({ ...renewed, crl });
+      return ends;
+    };
+    await expect.poll(afterSetTls).toEqual(['g replaced']);
   });
 });

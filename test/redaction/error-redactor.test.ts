@@ -21,6 +21,14 @@ class QueryError extends Error {
 
 test.each([
   ['a field whose `toJSON` masks it', withFields({ key: new Sealed() })],
+  [
+    'a field whose `inspect` masks it',
+    withFields({ key: { value: 's3cr3t', [inspect.custom]: () => '***' } }),
+  ],
+  [
+    'a field whose `toJSON` throws',
+    withFields({ key: { value: 's3cr3t', toJSON: () => JSON.parse('') } }),
+  ],
   ['a field that its own `toJSON` omits', new QueryError('no')],
   ['the result of a function', withFields({ toJSON: () => ({ token: 's3cr3t' }) })],
   ['the fields of a function', withFields({ client: Object.assign(() => {}, { to: 's3cr3t' }) })],

@@ -16,6 +16,8 @@ type Parts = Pick<DialParts, 'clock' | 'config' | 'sessionLifecycle' | 'sessions
 export class Revocations extends Part<Parts> {
   /** Null until the certificates of the start are replaced. */
   #anchors: TrustAnchors | null = null;
+  /** The sessions with a former certificate of this node. Each `replace` tries to renew them. */
+  readonly #outdated = new WeakSet<Session>();
   readonly #closeAt = new WeakMap<Session, number>();
 
   /**
@@ -25,7 +27,10 @@ export class Revocations extends Part<Parts> {
   replace(anchors: TrustAnchors, isOwnNew: boolean): void {
     this.#anchors = anchors;
     const { renewals, sessions } = this.parts;
-    if (isOwnNew) for (const session of sessions.ofNodes) renewals.begin(session);
+    for (const session of sessions.ofNodes) {
+      if (isOwnNew) this.#outdated.add(session);
+      if (this.#outdated.has(session)) renewals.begin(session);
+    }
     this.sweep(this.parts.clock.now());
   }
 

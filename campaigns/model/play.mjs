@@ -450,8 +450,11 @@ class Process {
         if (!this.served.has(kind)) consume(served, design, name, clock);
         return served;
       }
-      const options = { name: kind, machine, store: storeOf(design), idleMs, forgetAfterMs };
-      return chartmesh.entities(cluster, options);
+      const options = { name: kind, machine, input: (key) => ({ key }), idleMs, forgetAfterMs };
+      const store = storeOf(design);
+      // Release 0.1.0-b, whose known bugs this campaign must find, has no `defineKind`.
+      if (!chartmesh.defineKind) return chartmesh.entities(cluster, { ...options, store });
+      return chartmesh.entities(cluster, chartmesh.defineKind(options), { store });
     };
     this.serveDesks = () => {
       this.desks = chartmesh.entities(cluster, deskKind(chartmesh, clock, diary));

@@ -66,6 +66,7 @@ function loop(phase = 0) {
       renewals: { begin: nothing, sweep: nothing },
       seeds: { sweep: nothing },
       fastRedials: { sweep: nothing },
+      revocations: { sweep: nothing },
       rotation: { sweep: nothing },
       dialAddresses: { spread: nothing },
       damper: { sweep: nothing },

@@ -39,6 +39,9 @@ const CHANGED_INTERNALS: Lists = {
   '`GuestNews` always sends `many.values`': [
     'actors/guests/guest-news.test.ts > a guest that subscribes receives all nodes and their registered names, and then each change',
   ],
+  'the parsed options have the field `isHostGiven`': [
+    'api/config/config.test.ts > `parseConfig` fills in the default of every omitted option',
+  ],
   '`guestConfig` is asynchronous': [
     'cli/call/arguments.test.ts > seeds and secret come from the arguments, or else from the environment',
     'cli/call/arguments.test.ts > with the arguments',
@@ -68,8 +71,24 @@ const CHANGED_INTERNALS: Lists = {
   ],
 };
 
+const WARNINGS = 'api/config/warnings.test.ts > warnings at start for the options ';
+
 /** Tests that expect something that the changelog lists as removed or corrected. */
 const EXEMPTIONS: Lists = {
+  'A placeholder as the secret, and `tls: true` without one, are refused': [
+    ...['"$', '["sixteen bytes ok","\\"$', '"%', '"{{'].map(
+      (secret) => `${WARNINGS}{"clusterSecret":${secret}`,
+    ),
+    `${WARNINGS}{"tls":true}`,
+    `${WARNINGS}{"host":"0.0.0.0","tls":true}`,
+  ],
+  'The console’s command always needs a token, and gives its browser one that works once': [
+    'cli/page/guards.test.ts > the console server accepts only a `Host` header that names the local host',
+    'cli/page/guards.test.ts > no other site can read the page',
+    'cli/page/guards.test.ts > the Content-Security-Policy of the console',
+    'cli/page/guards.test.ts > a console server on loopback needs no token',
+    'cli/page/open-browser.test.ts > `openBrowser` passes the browser neither CHARTMESH_SECRET nor an address that contains a token',
+  ],
   'Output no longer differs in a pipe': [
     'cli/help.test.ts > `--help` after a command adds its topics to the summary, and runs nothing',
     'cli/remedies.test.ts > in a terminal, `ls entities --key-prefix` prints "unknown" for deadlines that it has not read',

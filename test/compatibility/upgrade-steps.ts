@@ -22,10 +22,17 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
   // These internals have only been renamed.
   ['import { SERVICE } from', 'import { SYSTEM_ACTOR as SERVICE } from'],
   ['sendToService', 'sendToSystem'],
+  ["{ pause } from '../../../src/durable/support/", "{ pause } from '../../../src/support/"],
 ];
 
 /** The parts of messages that released tests expect, each with today's wording. */
-const REWORDED: readonly (readonly [string, string])[] = [];
+const REWORDED: readonly (readonly [string, string])[] = [
+  ['to run without a secret, omit the option', 'set the variable or the file that it comes from'],
+  [
+    'must implement Standard Schema v1 (https://standardschema.dev)',
+    'must be an implementation of Standard Schema v1 (https://standardschema.dev), got a value of type object',
+  ],
+];
 
 /** Files that the released tests get in addition to their own, by path. */
 export const ADDED_FILES: Readonly<Record<string, string>> = {

@@ -23,6 +23,8 @@ export const SERVICES = {
   urgentShare: 0.7,
   /** A caller that leaves after this share of its timeout counts as having timed out. */
   expiringShare: 0.9,
+  /** How often the calls that wait for a replica check whether its node has become suspect. */
+  suspicionPollMs: 100,
   /** After calls have run for this long, the node reads its sockets and sends its replies. */
   sliceMs: 10,
   /** A slice grows to this many times the pause before it, up to the two limits below. */

@@ -1,56 +1,59 @@
 /**
- * The unsettled calls with a key that one run of this node has made to one service.
- *
- * A map by key would make each small call a sixth slower. So calls are grouped by their key only
- * when the order is at risk, because the replicas have changed or one of them has refused a call.
+ * Keeps the order of the calls that this node makes with one key. A replica starts its calls in the
+ * order of their arrival, so a call only has to wait here while earlier ones have not started on
+ * another replica. It does not wait for their end, because a method may run for long.
  */
 import type { ActorNode } from '../actors/actor-node.ts';
+import { onAbort } from '../actors/association/on-abort.ts';
 import type { Ref } from '../actors/refs/ref.ts';
+import { AskError, OverloadedError } from '../errors/actors.ts';
+import { SERVICES } from '../limits/services.ts';
 import { FIXED } from '../limits.ts';
+import type { Timer } from '../ports.ts';
 
-export interface OrderedCall {
-  /** A call that was made earlier has a lower position. */
-  readonly position: number;
-  /** Its index among the ungrouped calls. */
-  index: number;
-  /** Adds the call to the `KeyCalls` of its key. */
-  group(): void;
-  wake(): void;
+/** Asks a replica whether this node's calls there have started, up to the send `lastSend`. */
+interface Question {
+  readonly lastSend: number;
+  /** The keys that wait for the answer. It is null once they have it. */
+  keys: Set<KeyCalls> | null;
 }
 
 /** The calls of a key that are pending on one replica. */
-export interface SentCalls {
+interface SentCalls {
   readonly replica: Ref;
-  /** The groups of their methods. A stopping replica leaves those that another one can serve. */
-  readonly methodGroups: Set<string>;
   /** Oldest first. */
-  readonly pending: Set<OrderedCall>;
-  /** Whether the replica has returned one of them, as it does just before it withdraws. */
-  hasRefused: boolean;
-  /** Undefined until a call has to wait, and then whether the replica has started them all. */
-  haveStarted: boolean | undefined;
+  readonly pending: Set<KeyedCall>;
+  lastSend: number;
+  /** The latest question for each method that has had to wait for these calls. */
+  readonly questions: Map<string, Question>;
 }
 
-export interface KeyCalls {
+interface KeyCalls {
   /** The number of calls that have not settled. */
   count: number;
   readonly sent: Set<SentCalls>;
   /** The calls that wait in this node, oldest first. */
-  readonly waiting: OrderedCall[];
+  readonly waiting: KeyedCall[];
 }
 
 const orders = new WeakMap<ActorNode, Map<string, KeyOrder>>();
 
+/**
+ * The unsettled calls with a key that one run of this node has made to one service. A map by key
+ * would make each small call a sixth slower. So calls are grouped by their key only when the order
+ * is at risk, because the replicas have changed or one of them has refused a call.
+ */
 export class KeyOrder {
   readonly node: ActorNode;
   readonly keys = new Map<string, KeyCalls>();
-  lastPosition = 0;
+  /** Numbers the calls and their sends. */
+  sequence = 0;
   waitingCount = 0;
-  /** The members that the group of each method had at its last call. */
-  readonly #replicas = new Map<string, readonly Ref[]>();
-  #ungrouped: OrderedCall[] = [];
-  /** The open questions to stopping replicas, by the uid of their node. All keys share them. */
-  readonly #questions = new Map<string, Promise<unknown>>();
+  /** The replicas among which the last call has chosen. */
+  #replicas: readonly Ref[] = [];
+  #ungrouped: KeyedCall[] = [];
+  /** The open questions, by replica and method. All keys share them. */
+  readonly #questions = new Map<string, Question>();
 
   private constructor(node: ActorNode) {
     this.node = node;
@@ -64,18 +67,15 @@ export class KeyOrder {
     return order;
   }
 
-  add(call: OrderedCall, key: string, methodGroup: string): void {
-    const replicas = this.node.directory.groups.members(methodGroup);
-    if (replicas !== this.#replicas.get(methodGroup)) {
-      this.groupAll();
-      this.#replicas.set(methodGroup, replicas);
-    }
+  add(call: KeyedCall, key: string, replicas: readonly Ref[]): void {
+    if (!areSame(replicas, this.#replicas)) this.groupAll();
+    this.#replicas = replicas;
     if (this.keys.size > 0 && this.keys.has(key)) call.group();
     else call.index = this.#ungrouped.push(call) - 1;
   }
 
   /** Removes an ungrouped call. */
-  remove({ index }: OrderedCall): void {
+  remove({ index }: KeyedCall): void {
     const last = this.#ungrouped.pop();
     if (!last || last.index === index) return;
     this.#ungrouped[index] = last;
@@ -88,22 +88,175 @@ export class KeyOrder {
     for (const call of calls) call.group();
   }
 
-  hasWithdrawn({ methodGroups, replica }: SentCalls): boolean {
-    const { groups } = this.node.directory;
-    return [...methodGroups].some(
-      (name) => !groups.members(name).some((ref) => ref.equals(replica)),
-    );
+  /**
+   * The question names the method that waits, because it must not wait for the slots of other
+   * methods. A call that holds such a slot may be waiting for it.
+   */
+  question({ id, nodeId, uid, number }: Ref, method: string): Question {
+    const name = `${id} ${method}`;
+    const open = this.#questions.get(name);
+    if (open) return open;
+    const { host, ports, refHost } = this.node;
+    const question: Question = { lastSend: this.sequence, keys: new Set() };
+    this.#questions.set(name, question);
+    let timer: Timer = null;
+    const wake = () => {
+      for (const { waiting } of question.keys ?? []) waiting[0]?.wake?.();
+    };
+    const watch = () => {
+      if (host.isSuspect(nodeId)) wake();
+      timer = ports.clock.setTimeout(watch, SERVICES.suspicionPollMs);
+    };
+    watch();
+    const peer = refHost.associationTo(nodeId, uid);
+    peer.callSystem(['calls.started', number, method], FIXED.maxTimerMs, () => {
+      ports.clock.clearTimeout(timer);
+      // Calls that came back just before the answer must first notice that, in their microtasks.
+      ports.clock.afterPoll(() => {
+        this.#questions.delete(name);
+        wake();
+        question.keys = null;
+      });
+    });
+    return question;
+  }
+}
+
+function areSame(some: readonly Ref[], others: readonly Ref[]): boolean {
+  if (some === others) return true;
+  return some.length === others.length && some.every((ref, at) => ref.equals(others[at]));
+}
+
+/** One call with a key, from its first choice of a replica until `end`. */
+export class KeyedCall {
+  /** A call that was made earlier has a lower position. */
+  readonly position: number;
+  /** Its index among the ungrouped calls. */
+  index = 0;
+  /** Set while the call is among the waiting ones. */
+  wake: (() => void) | undefined;
+  readonly #order: KeyOrder;
+  readonly #key: string;
+  readonly #method: string;
+  /** Undefined while the call is ungrouped, in which case it never waits. */
+  #calls: KeyCalls | undefined;
+  /** The replica of the last attempt, and the calls among which it counts while it is pending. */
+  #replica: Ref | undefined;
+  #sent: SentCalls | undefined;
+
+  constructor(order: KeyOrder, key: string, method: string, replicas: readonly Ref[]) {
+    order.sequence += 1;
+    this.position = order.sequence;
+    this.#order = order;
+    this.#key = key;
+    this.#method = method;
+    order.add(this, key, replicas);
   }
 
-  /** Resolves once our calls on that node have started. */
-  whenStarted({ nodeId, uid }: Ref): Promise<unknown> {
-    const open = this.#questions.get(uid);
-    if (open) return open;
-    const peer = this.node.refHost.associationTo(nodeId, uid);
-    const answered = new Promise((resolve) =>
-      peer.callSystem(['calls.started'], FIXED.maxTimerMs, resolve),
-    ).then(() => this.#questions.delete(uid));
-    this.#questions.set(uid, answered);
-    return answered;
+  /** Adds the call to the `KeyCalls` of its key. */
+  group(): void {
+    const { keys } = this.#order;
+    this.#calls = keys.get(this.#key) ?? { count: 0, sent: new Set(), waiting: [] };
+    this.#calls.count += 1;
+    keys.set(this.#key, this.#calls);
+    if (this.#replica) this.sendTo(this.#replica);
+  }
+
+  mustWait(replica: Ref): boolean {
+    const calls = this.#calls;
+    if (!calls) return false;
+    if (calls.waiting[0] && calls.waiting[0].position < this.position) return true;
+    for (const sent of calls.sent) {
+      const question = sent.replica.equals(replica) ? undefined : this.#openQuestion(sent);
+      if (question?.keys?.add(calls)) return true;
+    }
+    return false;
+  }
+
+  /** Undefined if the calls are later ones, have started, or are on a node that may be frozen. */
+  #openQuestion({ lastSend, pending, questions, replica }: SentCalls): Question | undefined {
+    const [oldest] = pending;
+    if (!oldest || oldest.position > this.position) return undefined;
+    if (this.#order.node.host.isSuspect(replica.nodeId)) return undefined;
+    const asked = questions.get(this.#method);
+    if (asked?.keys === null && asked.lastSend >= lastSend) return undefined;
+    const question = this.#order.question(replica, this.#method);
+    questions.set(this.#method, question);
+    return question;
+  }
+
+  /**
+   * Resolves once the call may be sent, to the replica that `choose` returns then.
+   *
+   * @throws AskError, OverloadedError
+   */
+  async wait(choose: () => Ref, deadline: number, signal: AbortSignal | null): Promise<Ref> {
+    const { limits, ports } = this.#order.node;
+    if (this.#order.waitingCount >= limits.maxPendingAsks)
+      throw new OverloadedError(choose().nodeId, 'asks');
+    const waiting = this.#calls?.waiting ?? [];
+    waiting.splice(waiting.findLastIndex(({ position }) => position < this.position) + 1, 0, this);
+    this.#order.waitingCount += 1;
+    this.wake = () => {};
+    for (;;) {
+      const replica = choose();
+      const leftMs = deadline - ports.clock.now();
+      if (leftMs <= 0) throw new AskError(replica.id, 'timeout', 'no');
+      if (signal?.aborted)
+        throw new AskError(replica.id, 'cancelled', 'no', { cause: signal.reason });
+      if (!this.mustWait(replica)) return replica;
+      const woken = new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+      const timer = ports.clock.setTimeout(this.wake, leftMs);
+      const detach = signal && onAbort(signal, this.wake);
+      await woken;
+      ports.clock.clearTimeout(timer);
+      detach?.();
+    }
+  }
+
+  sendTo(replica: Ref): void {
+    const calls = this.#calls;
+    this.#replica = replica;
+    if (!calls) return;
+    const known = [...calls.sent].find((sent) => sent.replica.equals(replica));
+    this.#sent = known ?? { replica, pending: new Set(), lastSend: 0, questions: new Map() };
+    this.#order.sequence += 1;
+    this.#sent.lastSend = this.#order.sequence;
+    this.#sent.pending.add(this);
+    calls.sent.add(this.#sent);
+    this.#stopWaiting(calls);
+  }
+
+  /** Notes that the replica has refused the call, which goes to another one. */
+  refused(): void {
+    this.#order.groupAll();
+    this.#endAttempt();
+  }
+
+  end(): void {
+    const calls = this.#calls;
+    if (!calls) return this.#order.remove(this);
+    this.#endAttempt();
+    this.#stopWaiting(calls);
+    calls.count -= 1;
+    if (calls.count === 0) this.#order.keys.delete(this.#key);
+  }
+
+  #endAttempt(): void {
+    if (!this.#sent) return;
+    this.#sent.pending.delete(this);
+    if (this.#sent.pending.size === 0) this.#calls?.sent.delete(this.#sent);
+    this.#sent = undefined;
+    this.#calls?.waiting[0]?.wake?.();
+  }
+
+  #stopWaiting({ waiting }: KeyCalls): void {
+    if (!this.wake) return;
+    waiting.splice(waiting.indexOf(this), 1);
+    this.#order.waitingCount -= 1;
+    this.wake = undefined;
+    waiting[0]?.wake?.();
   }
 }

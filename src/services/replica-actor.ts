@@ -80,6 +80,17 @@ export class ReplicaActor implements LocalActor, CallHost {
     this.#waiting.enter(call, from.incomingAsks);
   }
 
+  awaitsSlot(asks: object, method: unknown, time: number): boolean {
+    const served = typeof method === 'string' ? this.methods.get(method) : undefined;
+    for (const waiting of this.#waiting.all) {
+      if (waiting.readAt > time) break;
+      // A stopping replica no longer knows its methods, so all its waiting calls count.
+      if (waiting.asks === asks && (!served || waiting.call.method.slots === served.slots))
+        return true;
+    }
+    return false;
+  }
+
   hasFullMailbox(method: string): boolean {
     const { maxMailbox } = this.node.limits;
     return this.#running.all.length >= maxMailbox && this.#running.countOf(method) >= maxMailbox;

@@ -24,8 +24,7 @@ import {
   noReplicaOnNodeError,
   notRunningError,
 } from './call-errors.ts';
-import { KeyOrder } from './key-order.ts';
-import { KeyedCall } from './keyed-call.ts';
+import { KeyedCall, KeyOrder } from './key-order.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
 import {
   hasLimitedWait,
@@ -34,7 +33,7 @@ import {
   writeRequest,
   writeWaitedRequest,
 } from './protocol.ts';
-import { ReplicaHealth } from './replica-health.ts';
+import { type Attempt, ReplicaHealth } from './replica-health.ts';
 import { ServiceStream, type StreamItem } from './service-stream.ts';
 import { StreamReader } from './stream-reader.ts';
 
@@ -215,18 +214,22 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     if (reader) reader.timeoutMs = timeoutMs;
     const keyed =
       route && typeof by === 'object'
-        ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key, group)
+        ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key, method, groups.members(group))
         : undefined;
     for (;;) {
-      const asked: Ref = replica;
-      const attempt = health.begin(asked, deadline - timeoutMs);
-      if (reader) reader.onSubscribed = () => health.answered(attempt);
+      let asked: Ref = replica;
+      let attempt: Attempt | undefined;
       try {
         if (keyed?.mustWait(asked)) {
           request.keep(run.node.limits.maxMessageBytes);
-          timeoutMs = await keyed.wait(asked, deadline, usableSignal(given.signal));
+          const choose = () => route?.choose() ?? asked;
+          asked = await keyed.wait(choose, deadline, usableSignal(given.signal));
+          timeoutMs = Math.max(1, deadline - clock.now());
         }
         keyed?.sendTo(asked);
+        const begun = health.begin(asked, deadline - timeoutMs);
+        attempt = begun;
+        if (reader) reader.onSubscribed = () => health.answered(begun);
         const { payloadWarnings } = run.node;
         const { asksWithBuffers } = payloadWarnings;
         const limits = { timeoutMs, signal };
@@ -244,8 +247,8 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         return result;
       } catch (error) {
         const fault = reader?.hasLeft ? undefined : error;
-        if (reader?.hasLeft && reader.hasReceived) health.succeeded(attempt);
-        else health.failed(attempt, fault, !route || typeof by === 'object');
+        if (attempt && reader?.hasLeft && reader.hasReceived) health.succeeded(attempt);
+        else if (attempt) health.failed(attempt, fault, !route || typeof by === 'object');
         timeoutMs = deadline - clock.now();
         replica = timeoutMs > 0 ? route?.chooseAfter(asked, error) : undefined;
         if (replica) {

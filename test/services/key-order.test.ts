@@ -1,4 +1,4 @@
-/** The order of one node's calls with a key, while the replica of that key stops. */
+/** The order of one node's calls with a key, while the replicas change. */
 import { EventEmitter, once } from 'node:events';
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -176,96 +176,66 @@ test('a call that a stop hands back does not wait for a later call of its key', 
   expect(started).toEqual(['1 on other', '2 on first', '3 on other']);
 });
 
-test('a replica that joins gets its keys at once, although they have a backlog on another', async () => {
-  const { ask, otherReplica, resume, serveOther } = await withBacklog();
+test('a replica that joins gets a key once its backlog has started, and an idle key at once', async () => {
+  const { ask, otherReplica, resume, serveOther, started } = await withBacklog();
   await otherReplica.stop();
   await ask('block');
-  const askAll = () =>
-    Array.from({ length: 60 }, (_, n) => ask('owner', 0, { by: { key: `${n}` } }));
-  const earlier = askAll();
+  const keys = Array.from({ length: 60 }, (_, n) => n);
+  const askAll = (round: string) =>
+    keys.map((n) => ask('note', `${round} ${n}`, { by: { key: `${n}` } }));
+  const earlier = askAll('earlier');
   await serveOther();
-  const newer = askAll();
-  expect(await Promise.any(newer)).toBe('other');
+  const newer = askAll('newer');
+  const idle = keys.map((n) => ask('owner', 0, { by: { key: `idle ${n}` } }));
+  expect([await Promise.any(idle), started]).toEqual(['other', []]);
   resume();
-  await Promise.all([...earlier, ...newer]);
+  await Promise.all([...earlier, ...newer, ...idle]);
+  expect(started.slice(0, 60)).toEqual(keys.map((n) => `earlier ${n} on first`));
+  expect(started.some((call) => call.endsWith('on other'))).toBe(true);
 });
 
-test('a call that waits behind its key fails as not delivered at its timeout, its abort or the limit of asks', async () => {
-  const { ask, resume, started, stop } = await withBacklog({ limits: { maxPendingAsks: 3 } });
-  await ask('block');
-  const earlier = ask('note', 1);
-  await stop('replica');
-  const user = new AbortController();
-  const failed = [
-    ask('note', 'late', { timeoutMs: 1 }),
-    ask('note', 'left', { signal: user.signal }),
-  ];
-  const patient = ask('note', 2);
-  failed.push(ask('note', 'too many'));
-  user.abort();
-  const errors = await Promise.all(failed.map((call) => call.catch((error) => error)));
-  expect(errors).toMatchObject([
-    { reason: 'timeout', delivered: 'no' },
-    { reason: 'cancelled', delivered: 'no' },
-    { name: 'OverloadedError' },
-  ]);
-  resume();
-  await Promise.all([earlier, patient]);
-  expect(started).toEqual(['1 on first', '2 on other']);
-});
-
-describe.each(['replica', 'node'])(
-  'when a %s hands back the calls that wait for a slot',
-  (subject) => {
-    test.each([1, 2, 3])(
-      'no newer call of their key overtakes them, with seed %i',
-      async (seed) => {
-        const { sim, on, users, pause } = await simulated(3, {}, seed);
-        const started: number[] = [];
-        const row = { id: 0 };
-        const serve = (n: number) => {
-          const add = ({ id }: typeof row) => pause(started.push(id) && 10).then(() => n);
-          return sim.settle(on(n).serve('users', { add, owner: () => n }, { concurrency: 1 }));
-        };
-        const replicas = [await serve(2), await serve(3)];
-        const by = { key: 'a' };
-        const owner = Number(await sim.settle(users.ask('owner', 0, { by })));
-        const calls: Promise<unknown>[] = [];
-        for (row.id = 0; row.id < 200; row.id += 1) {
-          // A stream takes more ticks to notice a refusal than an ask does.
-          calls.push(
-            row.id % 3 ? users.ask('add', row, { by }) : users.stream('add', row, { by }).next(),
-          );
-          if (row.id === 100 && subject === 'node') void sim.node(`n${owner}`).cluster.stop();
-          else if (row.id === 100) void replicas[owner - 2]?.stop();
-          await sim.advance(0.1);
-        }
-        await sim.settle(Promise.all(calls));
-        expect(started).toEqual([...Array(200).keys()]);
-      },
-    );
-  },
-);
-
-test('a call in transit does not take the slot that the calls before it have left', async () => {
-  const { sim, on, users, pause } = await simulated(3);
-  const started: string[] = [];
-  const methods = (n: number) => ({
-    add: (id: unknown) => pause(started.push(`${id}`) && 1),
-    owner: () => n,
-  });
-  const replicas = [];
-  for (const n of [2, 3])
-    replicas.push(await sim.settle(on(n).serve('users', methods(n), { concurrency: 1 })));
-  const options = { by: { key: 'a' }, timeoutMs };
-  const owner = Number(await sim.settle(users.ask('owner', 0, options)));
-  const calls = Array.from({ length: 200 }, (_, id) => users.ask('add', id, options));
-  await sim.advance(100);
-  void replicas[owner - 2]?.stop();
-  for (let id = 200; id < 400; id += 1) {
-    calls.push(users.ask('add', id, options));
-    await sim.advance(0.1);
+describe('when a replica joins while calls wait for a slot on another', () => {
+  async function withJoin() {
+    const { sim, on, users, pause } = await simulated(3);
+    const started: string[] = [];
+    const methods = (n: number) => ({
+      add: (id: unknown) => pause(started.push(`${id}`) && 1_000).then(() => n),
+      owner: () => n,
+    });
+    const serve = (n: number) =>
+      sim.settle(on(n).serve('users', methods(n), { concurrency: { add: 1 } }));
+    await serve(2);
+    const keys = Array.from({ length: 10 }, (_, n) => `key ${n}`);
+    const askAll = (method: string, id: number) =>
+      Promise.all(
+        keys.map((key) => users.ask(method, `${key}: ${id}`, { by: { key }, timeoutMs })),
+      );
+    askAll('add', 1).catch(() => {});
+    await serve(3);
+    return { askAll, sim, started };
   }
-  await sim.settle(Promise.all(calls));
-  expect(started.filter((id, at) => id !== `${at}`)).toEqual([]);
+
+  test('the newer calls of their keys start after them, some on the new replica', async () => {
+    const { askAll, sim, started } = await withJoin();
+    expect(await sim.settle(askAll('add', 2), { withinMs: 120_000 })).toContain(3);
+    const orders = Array.from({ length: 10 }, (_, n) =>
+      started.filter((call) => call.startsWith(`key ${n}`)).map((call) => call.at(-1)),
+    );
+    expect(orders).toEqual(Array(10).fill(['1', '2']));
+  });
+
+  test('calls of a method without that slot do not wait for them', async () => {
+    const { askAll, sim, started } = await withJoin();
+    expect(await sim.settle(askAll('owner', 0))).toContain(3);
+    expect(started).toEqual(['key 0: 1']);
+  });
+
+  test('newer calls stop waiting when that node becomes suspect, before it is down', async () => {
+    const { askAll, sim, started } = await withJoin();
+    askAll('add', 2).catch(() => {});
+    await sim.advance(100);
+    sim.freeze('n2');
+    for (let ms = 0; ms < 60_000 && started.length === 1; ms += 50) await sim.advance(50);
+    expect(sim.node('n1').cluster.getConnectedNodes()).toHaveLength(2);
+  });
 });

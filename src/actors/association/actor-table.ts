@@ -97,6 +97,8 @@ export interface LocalActor {
   settled?(): Promise<void>;
   /** The number of sent messages, as opposed to asks, that the actor has not finished handling. */
   unfinishedSends?(): number;
+  /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */
+  awaitsSlot?(asks: object, method: unknown, time: number): boolean;
   /** True while the actor has a pending delayed event or promise. */
   isWaiting?(): boolean;
   /** True if the actor handles one message at a time, so that asking itself would deadlock. */

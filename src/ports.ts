@@ -310,6 +310,8 @@ export interface Ports {
   readonly collector?: Collector | undefined;
   /** The size to which the heap's old generation may grow. Missing in a simulation. */
   readonly heapLimitBytes?: number | undefined;
+  /** Whether no other node can exist, as in a simulation of one node. @internal */
+  readonly isOnlyNode?: boolean | undefined;
 }
 
 /** What a node publishes to the other nodes of its store. None of it is secret. */

@@ -68,7 +68,7 @@ export const GATHERING_MUTANTS = [
   ),
   bug(
     'peers are redialled beside a running seed',
-    edit(REDIALS, 'held.length > 0 || ', ''),
+    edit(REDIALS, ' && held.length === 0', ''),
     edit(REDIALS, 'if (unreached.length === 0) return;', ''),
   ),
   bug('redials ignore the base delay', edit(REDIALS, 'now + this.#intervalMs()', 'now')),

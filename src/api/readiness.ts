@@ -2,7 +2,6 @@
 import type { Actors, Obstacle } from '../actors/actors.ts';
 import { waitingText } from '../inspect/diagnosis.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
-import { PERSISTENT_REFUSALS } from './reports/log.ts';
 
 export type UnreadyReason =
   | 'stopped'
@@ -52,7 +51,7 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
     // An unreachable seed does not count: the first node of a cluster has no peer yet.
-    const refusal = node?.seeds.failures.find((failure) => PERSISTENT_REFUSALS.has(failure));
+    const refusal = node?.seeds.refusal;
     if (refusal) return unready('alone', `other nodes refuse this node: ${refusal}`);
   }
   for (const { obstacle } of serving) {

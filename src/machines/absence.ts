@@ -23,3 +23,13 @@ const ABSENCES: ReadonlySet<Failure> = new Set<Failure>([
 export function isAbsence(failure: Failure): boolean {
   return ABSENCES.has(failure);
 }
+
+/** Refusals that a retry will not fix, each with a remedy if the event's detail has none. */
+export const PERSISTENT_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
+  ['auth', ''],
+  ['certificate', ''],
+  ['plaintext', ''],
+  ['cluster_name', ''],
+  ['version', ''],
+  ['name_conflict', '; a live node has this id: give this node another nodeName or port'],
+]);

@@ -29,7 +29,7 @@ export type SeedEvent =
   | { readonly type: 'found'; readonly node: NodeId }
   /** Ends the backoff, because a singleton needs to know whether this node is alone. */
   | { readonly type: 'dial' }
-  /** Ends the backoff for a node with `waitForNodes`, unless the seed has rejected this node. */
+  /** Ends the backoff, because the seed may have restarted, unless it has rejected this node. */
   | { readonly type: 'redial' }
   /** No session is left with any node met at this seed. */
   | { readonly type: 'lost' };

@@ -12,13 +12,16 @@ import { assign, fromCallback, setup } from 'xstate';
 
 /** What this node knows about the other candidates. */
 export interface SingletonView {
-  /** The number of candidates that are not suspected of having failed, including this node. */
+  /**
+   * The number of candidates that are not suspected of having failed, including this node. It is 0
+   * while the cluster refuses this node.
+   */
   readonly candidates: number;
   /**
    * The other node that runs the singleton or has announced a claim to it. Null if there is none.
    */
   readonly holder: string | null;
-  /** True for a short time while this node is alone, and one of its seeds does not answer. */
+  /** True for a short time while this node is alone, and may be about to meet a cluster. */
   readonly isSeeking: boolean;
 }
 

@@ -73,7 +73,7 @@ export function roomError(room: string, call: string, failed: Failure): EntityEr
 export function failureOf(error: unknown, kind: string): Failure {
   if (!(error instanceof ShardingError)) throw error;
   if (error.code === 'NO_SHARD_SUBSCRIBER') {
-    const problem = `check the name of the kind ${preview(kind)}, and that a connected node passes its machine to rooms()`;
+    const problem = `check the name of the kind ${preview(kind)}, that a connected node passes its machine to rooms(), and the links between nodes`;
     return failure('not_served', problem, error.delivered);
   }
   return failure(REASONS[error.code] ?? 'unreadable', error, error.delivered);

@@ -221,7 +221,12 @@ export class RoomServer implements RoomHost, Adopter {
    * run the application's code, so what it throws becomes a failure.
    */
   #withRoom(key: string, subscription: ShardSubscription, use: (room: Room) => Answer): Answer {
-    const { table, limits, self } = this.node;
+    const { host, table, limits, self } = this.node;
+    const refusal = !this.rooms.has(key) && host.refusal();
+    if (refusal) {
+      const problem = `a seed refuses ${self.id} (${refusal}), so it creates no room. Correct what its warning about that refusal names`;
+      return failure('not_served', problem);
+    }
     if (!this.rooms.has(key) && table.isFull(limits.maxActors)) {
       const problem = `${self.id} has ${limits.maxActors} rooms and actors. Raise \`limits.maxActors\``;
       return failure('overloaded', problem);

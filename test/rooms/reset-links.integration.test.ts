@@ -55,12 +55,12 @@ test.for([
   { downMs: 1_800, counts: [2] },
   { downMs: 2_100, counts: [1, 2] },
 ])(
-  'rooms are duplicated only if a link is down for over two seconds: after $downMs ms, the counters are $counts',
+  'rooms are duplicated only if all links of a node are down for over two seconds: after $downMs ms, the counters are $counts',
   async ({ downMs, counts }) => {
     const { sim, join, addToAll } = await filled();
     const own = await join('b');
     sim.freeze('a');
-    sim.resetLinks('a', 'b');
+    sim.resetLinks('a', ['b', 'gate']);
     sim.clock.setTimeout(() => sim.thaw(), downMs);
     await sim.advance(1);
     expect(new Set((await addToAll(own)) as number[])).toEqual(new Set(counts));
@@ -72,7 +72,7 @@ test('a call that times out while a link is being restored does not start a seco
   const own = await join('b');
   sim.resetLinks('a', 'b');
   await sim.advance(1);
-  expect(await addToAll(own, 20)).toBe('timeout, maybe');
+  expect(await addToAll(own, 20)).toBe('not_served, no');
   await sim.advance(3_000);
   expect(warnings).toEqual([]);
 });

@@ -285,6 +285,6 @@ test('the error for a mistyped kind names it, and the remedy', async () => {
   const { reason, message } = await sim.settle(mistyped.list().catch((error) => error));
   expect(reason).toBe('not_served');
   expect(message).toBe(
-    'list of lost failed: no node serves it: check the name of the kind "lost", and that a connected node passes its machine to rooms()',
+    'list of lost failed: no node serves it: check the name of the kind "lost", that a connected node passes its machine to rooms(), and the links between nodes',
   );
 });

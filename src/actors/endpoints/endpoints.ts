@@ -50,6 +50,8 @@ export interface EndpointHandler {
   /** An endpoint of any node has a new notice. */
   announced(endpoint: Endpoint): void;
   withdrawn(endpoint: Endpoint): void;
+  /** Called when a node without a link to this one has learned of this endpoint from a peer. */
+  missed?(): void;
   /** Called when messages from and to the node may have been lost with a replaced link. */
   resync?(association: Association): void;
   /**
@@ -106,6 +108,9 @@ export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
       if (typeof number === 'number') this.#withdraw(from, number);
     },
     'station.only': (numbers, from) => this.#withdrawOthers(from, new Set(numbers)),
+    'station.missed': ([kind], from) => {
+      if (!from.isGuest) for (const handler of this.#ofKind(kind)) handler.missed?.();
+    },
   } satisfies SendHandlers;
 
   readonly asks = {
@@ -129,6 +134,17 @@ export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
       // Drop the callback if the caller gives up. Otherwise callbacks would pile up for a peer that
       // never confirms the announcements.
       replyTo.hold(announcements.whenDone(() => replyTo.send(true)));
+    },
+    'station.others': ([kind, ...known], replyTo, from) => {
+      if (from.isGuest || !isActorName(kind)) return replyTo.fail('failed', 'no');
+      const skipped = new Set([...known, from.nodeId, this.node.self.id]);
+      const others = [...this.#known]
+        .filter(([{ nodeId, isGuest }]) => !isGuest && !skipped.has(nodeId))
+        .flatMap(([, endpoints]) => [...endpoints.values()].filter((each) => each.kind === kind));
+      for (const { association } of others) {
+        if (!association.outbox?.isBusy) association.sendToSystem(['station.missed', kind]);
+      }
+      replyTo.send(others.map(({ association, notice }) => [association.nodeId, notice] as const));
     },
   } satisfies AskHandlers;
 
@@ -282,7 +298,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
     for (const handler of this.#ofKind(endpoint.kind)) handler.withdrawn(endpoint);
   }
 
-  #ofKind(kind: string): readonly EndpointHandler[] {
+  #ofKind(kind: unknown): readonly EndpointHandler[] {
     return [...this.#handlers.values()].filter((handler) => handler.kind === kind);
   }
 

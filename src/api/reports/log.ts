@@ -11,6 +11,7 @@ import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent, DeadLetterEvent, SessionCause } from '../../inspect/events.ts';
+import { PERSISTENT_REFUSALS } from '../../machines/absence.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { isGuestId } from '../../membership/node-name.ts';
 import type { Logger } from '../../ports.ts';
@@ -257,16 +258,6 @@ function haltRemedy(
     succeededSteps && `The output of ${namedSteps(succeededSteps)} is kept. ${OUTPUTS_REMEDY}`;
   return [...remedies, kept].join(' ').trim();
 }
-
-/** Refusals that a retry will not fix, each with a remedy if the event's detail has none. */
-export const PERSISTENT_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
-  ['auth', ''],
-  ['certificate', ''],
-  ['plaintext', ''],
-  ['cluster_name', ''],
-  ['version', ''],
-  ['name_conflict', '; a live node has this id: give this node another nodeName or port'],
-]);
 
 /**
  * Refusals that are a mistake only at a seed. The address of a lost node may well have been taken

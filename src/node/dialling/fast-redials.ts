@@ -1,10 +1,8 @@
 /**
- * Faster redials for a node with `waitForNodes` above 1.
- *
- * A restarted node normally finds the cluster through a seed. While no seed is connected, the
- * cluster has to find that node instead, and the node waits until then. So this part regularly
- * sends `redial` to the charts of the seeds and of the peers that went away most recently. Each
- * chart decides whether it dials.
+ * A restarted node normally finds the cluster through a seed. If it is the seed, the cluster has to
+ * find that node instead. So this part regularly sends `redial` to the chart of each seed that has
+ * left gracefully. With `waitForNodes` above 1, and while no seed is connected, it does so for all
+ * seeds, and for the peers that went away most recently. Each chart decides whether it dials.
  */
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -28,19 +26,23 @@ export class FastRedials extends Part<Parts> {
   #dueAt = this.#startedAt;
 
   sweep(now: number): void {
-    const { config, peers, seeds, sessionLifecycle } = this.parts;
-    if (config.waitForNodes === 1 || sessionLifecycle.isLeaving) return;
+    const { config, members, peers, seeds, sessionLifecycle } = this.parts;
+    if (config.isGuest || sessionLifecycle.isLeaving) return;
     const held = seeds.chartsIn('held');
     for (const chart of held) this.#heldAt.set(chart.getSnapshot().context.seed, now);
-    if (held.length > 0 || now < this.#dueAt) return;
-    const unreached = seeds.chartsIn('dialing', 'waiting');
+    if (now < this.#dueAt) return;
+    const seeksAll = config.waitForNodes > 1 && held.length === 0;
+    const hasLeft = (id: NodeId) => members.view.get(id)?.state === 'left';
+    const unreached = seeds
+      .chartsIn('dialing', 'waiting')
+      .filter((chart) => seeksAll || chart.getSnapshot().context.nodes.some(hasLeft));
     if (unreached.length === 0) return;
     this.#dueAt = now + this.#intervalMs();
     for (const chart of unreached) {
       const lostAt = this.#heldAt.get(chart.getSnapshot().context.seed) ?? this.#startedAt;
       if (now - lostAt < FIXED.fastRedialsMs) chart.send({ type: 'redial' });
     }
-    for (const id of this.#lostPeers(now)) peers.send(id, { type: 'redial' });
+    if (seeksAll) for (const id of this.#lostPeers(now)) peers.send(id, { type: 'redial' });
   }
 
   /**

@@ -2,10 +2,12 @@
 import type { ActorRefFrom } from 'xstate';
 import { type ConnectReason, mostInformative } from '../../errors.ts';
 import type { UnreachedSeed } from '../../inspect/diagnosis.ts';
+import { MOVES } from '../../limits/moves.ts';
 import { FIXED } from '../../limits.ts';
+import { PERSISTENT_REFUSALS } from '../../machines/absence.ts';
 import { seedActorId } from '../../machines/cluster.ts';
 import type { SeedContext, SeedEvent, seedMachine } from '../../machines/seed.ts';
-import { formatAddress, type Seed } from '../../membership/address.ts';
+import { formatAddress, isLoopback, type Seed } from '../../membership/address.ts';
 import { expectedAt } from '../../membership/admission.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { hearsayDelays } from '../../membership/precedence.ts';
@@ -50,6 +52,25 @@ export class Seeds extends Part<Parts> {
   readonly #outcomes = new Map<string, ConnectReason | null>();
   /** Whether this run has ever had a session with another node. */
   hasMetNode = false;
+  readonly #startedAt = this.parts.clock.now();
+
+  /**
+   * Whether a cluster may be about to dial this node, as after the restart of a seed. A node with a
+   * store finds the others there. One on loopback without a secret usually belongs to a test.
+   */
+  get isSought(): boolean {
+    const { clock, config } = this.parts;
+    if (this.hasMetNode || config.store !== null) return false;
+    if (config.secrets.length === 0 && isLoopback(config.host)) return false;
+    return clock.now() < this.#startedAt + MOVES.holdMs;
+  }
+
+  /** Why a seed has refused this node, if a retry will not fix that. */
+  get refusal(): ConnectReason | undefined {
+    return [...this.#seeds.keys()]
+      .flatMap((text) => this.#actor(text)?.getSnapshot().context.lastFailure ?? [])
+      .find((failure) => PERSISTENT_REFUSALS.has(failure));
+  }
 
   /** The seeds at which no node has accepted this one, except those that lead to itself. */
   get unreached(): readonly UnreachedSeed[] {
@@ -66,12 +87,6 @@ export class Seeds extends Part<Parts> {
     return [...this.#seeds.keys()]
       .flatMap((text) => this.#actor(text) ?? [])
       .filter((chart) => states.some((state) => chart.getSnapshot().value === state));
-  }
-
-  /** The last failure of each seed that does not lead to another node. */
-  get failures(): readonly ConnectReason[] {
-    const texts = [...this.#seeds.keys()];
-    return texts.flatMap((text) => this.#actor(text)?.getSnapshot().context.lastFailure ?? []);
   }
 
   /** Whether the tombstone of this node must stay, since a seed may bring the node back. */

@@ -161,7 +161,7 @@ export interface Stranger {
 export interface Part {
   /** The id of this node. */
   readonly nodeId: string;
-  /** The ids of all connected nodes in the service, including this node, in no order. */
+  /** The ids of all nodes in the service that this node or its peers reach, in no order. */
   nodeIds(): readonly string[];
   /** Returns a node that is in a different service on the same transport, if there is one. */
   stranger(): Stranger | undefined;
@@ -172,6 +172,12 @@ export interface Part {
    * @internal
    */
   whenMoved?(): Promise<void>;
+  /**
+   * The shards to serve, given those that this node owns by the hash, and those that it serves now.
+   *
+   * @internal
+   */
+  toServe?(owned: readonly number[], served: readonly number[]): readonly number[];
 }
 
 /** A transport that knows the connected nodes. */

@@ -25,6 +25,7 @@ export interface MachineHost {
   readonly hosts: Readonly<Record<string, readonly string[]>>;
   readonly clock: TestClock;
   readonly record: SimulationRecord;
+  readonly isOnlyNode: boolean;
   store(): ClusterStore;
   /** The dependencies replaced by the option `ports` of the simulation. */
   replacements(machine: SimulatedMachine, defaults: ClusterPorts): Partial<ClusterPorts>;
@@ -303,6 +304,7 @@ export class SimulatedMachine implements SimulatedNode {
       advertise: ({ advertiseHost, host }, done) => done(advertiseHost ?? host),
       warn: (message, code) => this.#host.record.note(this.name, `warning ${code} ${message}`),
       allowPortZero: true,
+      isOnlyNode: this.#host.isOnlyNode,
       storeOfKinds: this.#host.store(),
     };
   }

@@ -74,6 +74,7 @@ export class SimulatedWorld {
       hosts: this.#hosts,
       clock: this.clock,
       record: this.record,
+      isOnlyNode: setups.length === 1,
       store: () => this.store,
       replacements: (machine, defaults) =>
         this.#guard(`ports of ${machine.name}`, () => options.ports?.(machine, defaults) ?? {}),

@@ -21,7 +21,7 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   for (const room of firstRooms(host.rooms.values(), { ...query, shards })) {
     const bytes = listedState(room);
     size += Buffer.byteLength(room.key) + bytes.length;
-    page.isCut = size > MOVES.maxStateBytes && page.items.length > 0;
+    page.isCut = size > MOVES.partBytes && page.items.length > 0;
     if (page.isCut) break;
     page.items.push([room.key, bytes]);
   }

@@ -60,7 +60,7 @@ test('two stopped children that had the same id each keep their own snapshot whe
 
 test.each([
   ['is no data', { deck: new WeakMap() }, 0, 5],
-  ['does not fit', { log: 'x'.repeat(3_000_000) }, 2_000_000, undefined],
+  ['does not fit', { log: 'x'.repeat(63_000_000) }, 2_000_000, undefined],
 ])(
   'a room moves without a stopped child whose snapshot cannot be sent (it %s), and a warning says so',
   async (_, first, padding, score) => {

@@ -2,6 +2,7 @@
  * Rooms survive a link that is broken for up to two seconds, at any moment of a move between nodes.
  */
 import { expect, test } from 'vitest';
+import { reply } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { forAll, KEYS } from '../sharding/rooms.ts';
 import { counter, site } from './site.ts';
@@ -76,3 +77,22 @@ test('a call that times out while a link is being restored does not start a seco
   await sim.advance(3_000);
   expect(warnings).toEqual([]);
 });
+
+test.each([null, 700, 1_200])(
+  'a room of 20 MB, more than a send queue holds, moves whole with a reset of the link after %s ms',
+  async (ms) => {
+    const text = Array.from({ length: 20 }, (_, at) => `${at}`.padEnd(1e6, 'x')).join('');
+    const isWhole = reply(({ context }) => context.text === text);
+    const large = counter({ context: { text }, on: { isWhole: { actions: isWhole } } });
+    const { sim, start, stop, create, ask, warnings } = await site({ machine: large }, { config });
+    await create();
+    await start('b');
+    sim.slowReceiver('b', 8_000_000);
+    rooms(sim.node('b').cluster, { name: 'lots', machine: large });
+    if (ms !== null) sim.clock.setTimeout(() => sim.resetLinks('a', 'b'), ms);
+    await sim.advance(100);
+    await stop('a');
+    expect(await ask('isWhole')).toBe(true);
+    expect(warnings.filter((warning) => warning.includes('STATE_LOST'))).toEqual([]);
+  },
+);

@@ -49,15 +49,44 @@ test('the next owner loads a key only after the former one has saved it', async 
   expect(warnings).toEqual([]);
 });
 
-test('the next owner of a shard waits two seconds for a handler whose `close` hangs, and then serves with a warning', async () => {
-  const { sim, join, ask, askAll, warnings } = await rooms(counters({ closeMs: 60_000 }).handlerOf);
+test('a key whose `close` takes ten seconds waits for it, while the other keys of its shard wait two', async () => {
+  const { sim, join, ask, askAll, warnings } = await rooms(counters({ closeMs: 10_000 }).handlerOf);
   await join('a');
   await askAll('add');
   await join('b');
-  expect(await timeOf(sim, Promise.all(KEYS.map((key) => ask(key, 'add'))))).toBeCloseTo(1_900, -2);
+  const closing = Promise.all(KEYS.map((key) => ask(key, 'add', 0, 12_000)));
+  const others = Promise.all(KEYS.map((key) => ask(`new ${key}`, 'add')));
+  expect(await timeOf(sim, others)).toBeCloseTo(1_900, -2);
+  expect(await sim.settle(closing)).toEqual(forAll(2));
   expect(warnings).toEqual([
     expect.stringMatching(/^CHARTMESH_MOVE_TIMEOUT: a@.* has not released/),
   ]);
+});
+
+test('a key waits for its `close` also if its shard moves again meanwhile', async () => {
+  const { sim, join, stop, ask, askAll } = await rooms(counters({ closeMs: 20_000 }).handlerOf);
+  await join('a');
+  await askAll('add');
+  await join('b');
+  await sim.advance(6_000);
+  await join('c');
+  await stop('b');
+  const replies = Promise.all(KEYS.map((key) => ask(key, 'add', 0, 25_000)));
+  expect(await sim.settle(replies)).toEqual(forAll(2));
+});
+
+test.for([
+  { end: 'hangs', seconds: 30 },
+  { end: 'is ended by a crash', seconds: 4 },
+])('a key whose `close` $end is served again after $seconds s', async ({ seconds }) => {
+  const { sim, join, ask, askAll } = await rooms(counters({ closeMs: 600_000 }).handlerOf);
+  await join('a');
+  await askAll('add');
+  await join('b');
+  if (seconds === 4) sim.clock.setTimeout(() => sim.kill('a'), 4_000);
+  await sim.advance(3_000);
+  const replies = Promise.all(KEYS.map((key) => ask(key, 'add', 0, 40_000)));
+  expect(3 + (await timeOf(sim, replies)) / 1_000).toBeCloseTo(seconds, 0);
 });
 
 describe('a graceful stop of a node', () => {
@@ -216,15 +245,17 @@ describe('a node that returns from a partition', () => {
   });
 });
 
-test('a slow `close` on the former owner neither fails a request with a short timeout, nor resets the handler on the new owner', async () => {
+test('a slow `close` on the former owner neither fails a request of another key with a short timeout, nor resets its handler', async () => {
   const { sim, join, ask, askAll } = await rooms(counters({ closeMs: 3_000 }).handlerOf);
   const { node } = await join('a');
   await askAll('add');
   void node.stop();
   await join('b');
-  expect(await sim.settle(ask('k0', 'add', 0, 1_000))).toBe(1);
+  const addToOthers = () =>
+    sim.settle(Promise.all(KEYS.map((key) => ask(`new ${key}`, 'add', 0, 1_000))));
+  expect(await addToOthers()).toEqual(forAll(1));
   await sim.advance(3_000);
-  expect(await sim.settle(ask('k0', 'add', 0, 1_000))).toBe(2);
+  expect(await addToOthers()).toEqual(forAll(2));
 });
 
 test('a slow request does not delay the close of the other keys of its shard', async () => {

@@ -28,6 +28,7 @@ const ERROR_WEIGHT = 1 / 16;
  * @throws NotSerializableError, or RangeError for a cycle
  */
 export function checkContextSize(actors: Iterable<AnyActorRef>, maxBytes: number): void {
+  const limit = Math.min(maxBytes, MOVES.maxBinaryBytes);
   const seen = new Set<object>();
   let repeats = 0;
   let bytes = 0;
@@ -42,7 +43,7 @@ export function checkContextSize(actors: Iterable<AnyActorRef>, maxBytes: number
     seen.add(value);
     if (ArrayBuffer.isView(value)) {
       if (wasSeen || !isInError) bytes += weight * value.byteLength;
-      if (bytes > maxBytes) throw new NotSerializableError('', `is larger than ${maxBytes} bytes`);
+      if (bytes > limit) throw new NotSerializableError('', `is larger than ${limit} bytes`);
       return;
     }
     const hasError = isInError || isError(value);

@@ -41,6 +41,8 @@ export interface StateCarrier<TSubscription> {
   warn(key: string, code: WarningCode, problem: string, error?: unknown, note?: string): void;
   /** Whether this node serves the shard, and has all of its states. */
   isSettled(shard: number): boolean;
+  /** Resolves once the former owners have closed their handlers of the key, or after a timeout. */
+  whenClosed(shard: number, key: string): Promise<void> | undefined;
 }
 
 export interface StateAdopter<TSubscription> {
@@ -60,7 +62,7 @@ export class ShardKeys {
   isClosed = false;
   /** Until when a moving machine may finish its work, by the clock of the `StateCarrier`. */
   settleUntil = 0;
-  #closing = 0;
+  readonly #closing = new Set<Pick<HeldKey, 'key'>>();
   /**
    * The keys that may have had a handler, besides those in `held`. Once any handler has ended, it
    * is null, which stands for all keys of the shard.
@@ -82,19 +84,27 @@ export class ShardKeys {
     this.#former = unionOf(this.#former, written);
   }
 
-  /** Whether no handler runs or is closing. */
+  /** The number of handlers that run or are closing. */
+  get size(): number {
+    return this.held.size + this.#closing.size;
+  }
+
   get isEmpty(): boolean {
-    return this.held.size + this.#closing === 0;
+    return this.size === 0;
+  }
+
+  /** The keys of those handlers. */
+  get unfinished(): readonly string[] {
+    return [...this.held, ...this.#closing].map(({ key }) => key);
   }
 
   /** The handler is ending. `closed` never rejects. */
   ending(handler: HeldKey, closed: Promise<void>): void {
     this.held.delete(handler);
     this.#former = null;
-    this.#closing += 1;
-    void closed.then(() => {
-      this.#closing -= 1;
-    });
+    const entry = { key: handler.key };
+    this.#closing.add(entry);
+    void closed.then(() => this.#closing.delete(entry));
   }
 
   close(): void {

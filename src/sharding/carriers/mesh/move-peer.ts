@@ -11,11 +11,14 @@ import type { SavedState, StateCodec } from '../../../actors/moving/state-codec.
 import { MOVES } from '../../../limits/moves.ts';
 import { SHARDING } from '../../../limits/sharding.ts';
 import type { Clock } from '../../../ports.ts';
+import { Pieces } from '../../../wire/framing/pieces.ts';
 import { KIND, sendData, type Target } from './frames.ts';
 import { LOSSES } from './move-reports.ts';
 
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const SHARD = v.pipe(COUNT, v.maxValue(SHARDING.maxShards - 1));
+const BYTES = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const KEYS = v.nullable(v.array(v.string()));
 
 export const MOVE_MESSAGE = v.variant('type', [
   // The sender now owns the shard. The receiver answers with the shard's saved machine states, and
@@ -24,11 +27,16 @@ export const MOVE_MESSAGE = v.variant('type', [
   v.object({ type: v.literal('claim'), shard: SHARD, claim: COUNT, ledger: COUNT }),
   // The sender has released the shard. The receiver answers its open claim at once.
   v.object({ type: v.literal('unclaim'), shard: SHARD }),
+  // The keys whose handlers the sender is still closing. Null stands for all keys of the shard.
+  v.object({ type: v.literal('closing'), shard: SHARD, keys: KEYS }),
+  // A part of a large state, at this offset. The `state` with the same serial has the last part.
+  v.object({ type: v.literal('part'), shard: SHARD, serial: COUNT, at: COUNT, bytes: BYTES }),
   v.object({
     type: v.literal('state'),
     shard: SHARD,
     key: v.pipe(v.string(), v.nonEmpty()),
-    bytes: v.custom<Uint8Array>((value) => value instanceof Uint8Array),
+    bytes: BYTES,
+    at: v.optional(COUNT),
     ageMs: v.pipe(v.number(), v.finite(), v.minValue(0)),
     serial: COUNT,
     // All earlier states are confirmed, so the receiver can forget their serial numbers.
@@ -43,7 +51,7 @@ export const MOVE_MESSAGE = v.variant('type', [
     type: v.literal('released'),
     shard: SHARD,
     claim: COUNT,
-    keys: v.nullable(v.array(v.string())),
+    keys: KEYS,
     // The node to which the sender has just passed the shard. The receiver may not know it yet.
     passedTo: v.optional(v.pipe(v.string(), v.maxLength(1_024))),
   }),
@@ -107,6 +115,10 @@ export class MovePeer implements Target {
   readonly #queue = new Set<MoveMessage>();
   readonly #retry: Pause;
   #bytes = 0;
+  /** How much of the state at the head of the queue was sent in parts. */
+  #sentBytes = 0;
+  /** The parts of the state that is arriving. */
+  #arriving: { readonly serial: number; readonly parts: Pieces } | null = null;
 
   constructor({ association, number }: Target, host: PeerHost) {
     this.association = association;
@@ -135,6 +147,7 @@ export class MovePeer implements Target {
     this.association = association;
     this.#queue.clear();
     this.#bytes = 0;
+    this.#sentBytes = 0;
     if (this.#remoteLedger === undefined) this.#giveUp(LOSSES.unconfirmed);
   }
 
@@ -173,6 +186,8 @@ export class MovePeer implements Target {
   }
 
   retryStates(shard: number): void {
+    const [head] = this.#queue;
+    if (head?.shard === shard) this.#sentBytes = 0;
     for (const sent of this.unconfirmed.get(shard)?.values() ?? []) {
       if (sent.ledger === undefined || this.#queue.has(sent.message)) continue;
       const ageMs = this.#host.clock.now() - sent.savedAt;
@@ -181,21 +196,28 @@ export class MovePeer implements Target {
     }
   }
 
+  acceptPart({ serial, at, bytes }: MessageOf<'part'>): void {
+    this.#partsOf(serial).add(at, bytes);
+  }
+
   /**
-   * Sends the confirmation of a received state. Returns true only if the state is certainly not a
-   * duplicate.
+   * Sends the confirmation of a received state. Returns the whole state only if it is certainly not
+   * a duplicate.
    */
-  acceptState({ shard, key, serial, isFirst, retryOf }: MessageOf<'state'>): boolean {
-    this.lastStateAt = this.#host.clock.now();
+  acceptState(message: MessageOf<'state'>): Uint8Array | null {
+    const { shard, key, serial, isFirst, retryOf, at = 0 } = message;
+    const bytes = this.#partsOf(serial).end(at, message.bytes);
+    // A replaced link has lost a part. Without a confirmation, the peer sends the state again.
+    if (bytes === null) return null;
     if (this.#ledger.serials.size >= MOVES.maxRememberedStates)
       this.#ledger = { id: this.#host.nextSerial(), serials: new Set() };
     const { id, serials } = this.#ledger;
     const isInDoubt = retryOf !== undefined && retryOf !== id;
     this.send({ type: 'taken', shard, key, serial, isInDoubt });
-    if (isInDoubt || serials.has(serial)) return false;
+    if (isInDoubt || serials.has(serial)) return null;
     if (isFirst) serials.clear();
     serials.add(serial);
-    return true;
+    return bytes;
   }
 
   confirmed({ shard, key, serial, isInDoubt }: Omit<MessageOf<'taken'>, 'type'>): void {
@@ -212,6 +234,13 @@ export class MovePeer implements Target {
     this.#giveUp(cause);
   }
 
+  #partsOf(serial: number): Pieces {
+    this.lastStateAt = this.#host.clock.now();
+    if (this.#arriving?.serial !== serial)
+      this.#arriving = { serial, parts: new Pieces(MOVES.maxWaitingStateBytes) };
+    return this.#arriving.parts;
+  }
+
   #giveUp(cause: string): void {
     for (const states of this.unconfirmed.values())
       for (const key of states.keys()) this.#host.lost(key, cause);
@@ -224,19 +253,26 @@ export class MovePeer implements Target {
    */
   #flush(): void {
     const { codec, from, maxBytes } = this.#host;
-    for (const message of this.#queue) {
+    for (let [message] = this.#queue; message; [message] = this.#queue) {
       const { outbox } = this.association;
       if (outbox === null) return;
       if (outbox.isBusy) return this.#retry.plan();
-      this.#queue.delete(message);
-      this.#bytes -= sizeOf(message);
+      const next = message.type === 'state' ? partOf(message, this.#sentBytes) : message;
+      if (next.type === 'part') this.#sentBytes += next.bytes.length;
+      else this.#dequeue(message);
       try {
-        const bytes = codec.write(message, SHARDING.maxPayloadBytes);
+        const bytes = codec.write(next, SHARDING.maxPayloadBytes);
         sendData(this, bytes, maxBytes, (ahead, last) => [KIND.move, from, last, ahead], false);
       } catch {
+        this.#dequeue(message);
         this.#drop(message);
       }
     }
+  }
+
+  #dequeue(message: MoveMessage): void {
+    if (this.#queue.delete(message)) this.#bytes -= sizeOf(message);
+    this.#sentBytes = 0;
   }
 
   /**
@@ -248,6 +284,14 @@ export class MovePeer implements Target {
     this.confirmed(message);
     this.#host.lost(message.key, LOSSES.full);
   }
+}
+
+/** The message with the bytes of a state from an offset on, as far as they fit. */
+function partOf(state: MessageOf<'state'>, at: number): MoveMessage {
+  const { shard, serial } = state;
+  const bytes = state.bytes.subarray(at, at + MOVES.partBytes);
+  if (at + bytes.length < state.bytes.length) return { type: 'part', shard, serial, at, bytes };
+  return at === 0 ? state : { ...state, at, bytes };
 }
 
 function sizeOf(message: MoveMessage): number {

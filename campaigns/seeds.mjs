@@ -10,6 +10,7 @@ export const FIXED_SEEDS = {
   swarm: 1_000,
   topics: 500,
   moves: 1_000,
+  deploys: 100,
 };
 
 /**

@@ -2,7 +2,7 @@
 // That failure counts only if the same seed or test passes without the bug. This second run is the
 // control. Without it, a fault of the product or of a rule would pass for the find of any bug.
 import { randomUUID } from 'node:crypto';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { bundle, check } from '../../harness/bundle.mjs';
 import { flag, refuse, text, whole } from '../../harness/options.mjs';
@@ -106,7 +106,8 @@ export async function withBundle(entry, edits, use) {
 
 /** The rule and the seed that found each bug in the recorded run, by the name of the bug. */
 export function recordedFinds(campaign) {
-  const { rows } = JSON.parse(readFileSync(`docs/figures/${campaign}.json`, 'utf8'));
+  const file = `docs/figures/${campaign}.json`;
+  const { rows = [] } = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
   return new Map(
     rows.flatMap(({ what, measured }) => {
       const [, rule, seed] = /^(.+), seed (\d+)$/.exec(measured) ?? [];

@@ -12,6 +12,7 @@ import { flag, readOptions, refusePartialRecord } from '../../harness/options.mj
 import { report } from '../../harness/report.mjs';
 import { runSeeds } from '../../harness/seed-workers.mjs';
 import { MUTANTS } from '../planted-bugs/cluster.mjs';
+import { DEPLOY_MUTANTS } from '../planted-bugs/deploys.mjs';
 import { MODEL_MUTANTS } from '../planted-bugs/model.mjs';
 import {
   checkTable,
@@ -35,7 +36,8 @@ refusePartialRecord();
 const HANG_MS = 120_000;
 
 // Checks all tables first, to report a changed source immediately.
-for (const table of [MUTANTS, MODEL_MUTANTS, SWARM_MUTANTS, TOPIC_MUTANTS]) checkTable(table);
+for (const table of [MUTANTS, MODEL_MUTANTS, SWARM_MUTANTS, TOPIC_MUTANTS, DEPLOY_MUTANTS])
+  checkTable(table);
 if (options.check) process.exit();
 
 const campaign = { entry: 'test/simulation/worker.ts', seeds: [1, options.count], play, recorded };

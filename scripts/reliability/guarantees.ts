@@ -227,6 +227,11 @@ starts afresh on another, and a room must be created again. These campaigns have
           ['p99 of requests', 'deploy: p99'],
         ],
       },
+      deploys: {
+        about:
+          'Simulated: overlapping stops, joins and broken links fork no room and reorder no key',
+        shown: [...PLAYED, ['broken rules', 'broken rules']],
+      },
       moves: {
         about: 'Simulated: generated machines move after each event, as rooms and as entities',
         shown: [...PLAYED, ['differences from plain XState', 'differences']],

@@ -8,8 +8,8 @@ import {
   type Failure,
   findBugs,
 } from '../../campaigns/planted-bugs/search.mjs';
+import { firstFailure } from '../../campaigns/play-seeds.mjs';
 import { FIXED_SEEDS } from '../../campaigns/seeds.mjs';
-import { firstFailure } from '../../campaigns/topics/seeds.mjs';
 import { blockOf } from '../../harness/manual/blocks.ts';
 import { recordedFigures } from '../../scripts/reliability.ts';
 import { expectGoals } from '../support/campaign.ts';

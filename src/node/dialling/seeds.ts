@@ -55,14 +55,14 @@ export class Seeds extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
 
   /**
-   * Whether a cluster may be about to dial this node, as after the restart of a seed. A node with a
-   * store finds the others there. One on loopback without a secret usually belongs to a test.
+   * For how much longer a cluster may need to dial this node, as after the restart of a seed. A
+   * node with a store finds the others there. One on loopback without a secret is usually a test's.
    */
-  get isSought(): boolean {
+  get soughtForMs(): number {
     const { clock, config } = this.parts;
-    if (this.hasMetNode || config.store !== null) return false;
-    if (config.secrets.length === 0 && isLoopback(config.host)) return false;
-    return clock.now() < this.#startedAt + MOVES.holdMs;
+    if (this.hasMetNode || config.store !== null) return 0;
+    if (config.secrets.length === 0 && isLoopback(config.host)) return 0;
+    return Math.max(0, this.#startedAt + MOVES.holdMs - clock.now());
   }
 
   /** Why a seed has refused this node, if a retry will not fix that. */

@@ -123,8 +123,8 @@ export interface DataPlaneHost {
   isLeaving(): boolean;
   /** Whether a connected node has missed heartbeats. */
   isSuspect(id: NodeId): boolean;
-  /** Whether this node has just started alone, and a cluster may be about to find it. */
-  isSought(): boolean;
+  /** For how much longer a cluster may need to find this node. 0 once it has met any node. */
+  soughtForMs(): number;
   /** Why a seed refuses this node. Undefined once this run has met any node. */
   refusal(): string | undefined;
   /** Whether this run of a peer is known to have had a session with the run `uid`. */

@@ -80,22 +80,25 @@ export class UnreachedMembers {
     if (this.#reported.length === 0) void this.ask();
   }
 
-  /** Resolves once the witnesses have answered, or after a timeout. */
-  async ask(lost?: Member): Promise<void> {
+  /** Resolves to true if a witness has answered, and no member is unreached. */
+  async ask(lost?: Member): Promise<boolean> {
     const unreached = new Set(this.all.map(({ nodeId }) => nodeId));
     const known = this.#peers.map(({ nodeId }) => nodeId).filter((id) => !unreached.has(id));
-    await Promise.all(this.#witnesses.map((witness) => this.#askWitness(witness, known)));
+    const asked = this.#witnesses;
+    const answered = await Promise.all(asked.map((witness) => this.#askWitness(witness, known)));
     if (lost) this.#lost.delete(lost);
-    const witnesses = this.#witnesses;
+    // A witness that has just gone still counts until its successor has been asked.
+    const witnesses = [...asked, ...this.#witnesses];
     for (const each of this.#answers.keys())
       if (!witnesses.includes(each)) this.#answers.delete(each);
     const { clock } = this.#node.ports;
     clock.clearTimeout(this.#timer);
-    if (this.#isOver) return;
+    if (this.#isOver) return false;
     this.#changed();
-    if (this.#reported.length === 0) return;
+    if (this.#reported.length === 0) return answered.includes(true);
     this.#timer = clock.setTimeout(() => void this.ask(), this.#delayMs);
     this.#delayMs = Math.min(2 * this.#delayMs, POLL_MS);
+    return false;
   }
 
   over(): void {
@@ -104,7 +107,7 @@ export class UnreachedMembers {
   }
 
   /** A witness that does not answer keeps its last answer until it is suspect. */
-  async #askWitness(witness: Association, known: readonly string[]): Promise<void> {
+  async #askWitness(witness: Association, known: readonly string[]): Promise<boolean> {
     try {
       const answer = await witness.askSystem(['station.others', this.#kind, ...known], {
         timeoutMs: POLL_MS,
@@ -116,8 +119,10 @@ export class UnreachedMembers {
         witness,
         members.filter(({ services }) => services.length > 0),
       );
+      return true;
     } catch {
-      // A node of 1.3.0 does not know the question, and so is not a witness.
+      // A stopping node refuses the question, and a node of 1.3.0 does not know it.
+      return false;
     }
   }
 }

@@ -31,3 +31,13 @@ export function unfilledBytes(length: number): Uint8Array {
 export function kept(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? new Uint8Array(bytes) : bytes;
 }
+
+/** Turns bytes that this node has just allocated into a `Buffer`, if `isBuffer` is true. */
+export function withClass(bytes: Uint8Array, isBuffer: boolean): Uint8Array {
+  return isBuffer ? Object.setPrototypeOf(bytes, Buffer.prototype) : bytes;
+}
+
+/** A copy with the same class. `Buffer.from` would share the memory of a pool. */
+export function copyOfBytes(bytes: Uint8Array): Uint8Array {
+  return withClass(new Uint8Array(bytes), Buffer.isBuffer(bytes));
+}

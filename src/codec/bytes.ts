@@ -18,3 +18,8 @@ export function joined(bytes: Bytes): Uint8Array {
 export function cut(bytes: Uint8Array, from: number, to: number): Uint8Array {
   return from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to);
 }
+
+/** A view that is not a `Buffer`, so that bytes which chartmesh has encoded need no mark. */
+export function plainView(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,5 +1,7 @@
 /** Deep copies of values that a message can carry. References to actors are not copied. */
+
 import { isError } from '../errors/short-text.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { fieldAt } from './field-at.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
@@ -22,6 +24,24 @@ export function copyOf(value: unknown): unknown {
 export function copyOfMessage<T>(message: T, maxBytes = DEFAULT_MAX_BYTES): T {
   if (typeof message !== 'object' || message === null) return message;
   return copyWith(new Copier(maxBytes, false), message);
+}
+
+/** As `copyOfMessage`, for options. A signal is shared even if it is a plain object. */
+export function copyOfOptions<T>(options: T, maxBytes?: number): T {
+  if (!isPlain(options)) return options;
+  const { signal } = options;
+  const copy = copyOfMessage(options, maxBytes);
+  const isSignal = typeof fieldsOf(signal).addEventListener === 'function';
+  return isSignal ? { ...copy, signal } : copy;
+}
+
+/** Gives each of these methods copies of its arguments, which it may then read at any time. */
+export function withCopiedArguments<T extends object>(methods: T): T {
+  const entries = Object.entries(methods).map(([name, method]) => [
+    name,
+    (...args: unknown[]) => method(...args.map((each) => copyOfOptions(each))),
+  ]);
+  return Object.fromEntries(entries);
 }
 
 function copyWith<T>(copier: Copier, value: T): T {

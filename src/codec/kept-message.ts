@@ -59,6 +59,7 @@ export class KeptMessage<T = unknown> {
   values = 0;
   objects = 0;
   costly = 0;
+  classes = '';
   #value: T;
   /** Whether `#value` needs no further copy, because it is one, or will not be sent again. */
   #isKept = false;
@@ -86,7 +87,7 @@ export class KeptMessage<T = unknown> {
     // These bytes are our own, so the reader needs no clock to limit its time.
     const reader = new Reader(this.#foreign, () => 0);
     reader.begin(bytes, bytes.length + 1);
-    this.#value = reader.value() as T;
+    this.#value = reader.value(this.classes) as T;
     this.release();
     return this.#value;
   }

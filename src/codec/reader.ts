@@ -4,6 +4,7 @@
  */
 import { FIXED } from '../limits.ts';
 import type { Bytes } from '../ports.ts';
+import { applyClasses, MARK_HEAD } from './buffer-mark.ts';
 import { copyOf } from './byte-strings.ts';
 import { lengthOf } from './bytes.ts';
 import { Collections } from './collections.ts';
@@ -38,6 +39,8 @@ export class Reader {
   #objectsLeft = 0;
   #costlyLeft = 0;
   #isStored = false;
+  /** The byte strings of the current value, which a mark may turn into `Buffer`s. */
+  #byteStrings: Uint8Array[] | null = null;
 
   /**
    * With `foreign` null, the reader accepts only plain values and `undefined`. `now` returns
@@ -65,6 +68,7 @@ export class Reader {
     }
     this.#allow(maxValues, maxValues, maxValues);
     this.#isStored = false;
+    this.#byteStrings = null;
     this.#collections.begin();
   }
 
@@ -144,9 +148,39 @@ export class Reader {
     return value;
   }
 
-  value(): unknown {
+  /** Reads a value and its mark. `classes` replaces the mark of bytes that lack it. */
+  value(classes?: string): unknown {
     this.#claim(1);
-    return this.#value(0);
+    const value = this.#value(0);
+    if (this.#byteStrings === null) return value;
+    applyClasses(this.#byteStrings, classes ?? this.#mark());
+    this.#byteStrings = null;
+    return value;
+  }
+
+  /** Reads all remaining values, which share one mark at their end. */
+  values(): unknown[] {
+    const values: unknown[] = [];
+    while (!this.isAtEnd) {
+      this.#claim(1);
+      values.push(this.#value(0));
+      if (this.#byteStrings !== null) applyClasses(this.#byteStrings, this.#mark());
+    }
+    this.#byteStrings = null;
+    return values;
+  }
+
+  /** Reads the classes in a mark, if one follows. */
+  #mark(): string {
+    if (this.unreadBytes() <= MARK_HEAD.length) return '';
+    const from = this.#skip(MARK_HEAD.length);
+    if (MARK_HEAD.some((byte, at) => this.#bytes[from + at] !== byte)) {
+      this.#at = from;
+      return '';
+    }
+    const classes = this.#value(0);
+    if (typeof classes !== 'string') throw new MalformedError('a mark of Buffers is invalid');
+    return classes;
   }
 
   #value(depth: number): unknown {
@@ -292,9 +326,11 @@ export class Reader {
     this.#claimObject();
     const next = this.#at === this.#end ? this.#pieces[this.#begun] : undefined;
     const isWhole = next?.length === length && next.buffer.byteLength === length;
-    if (isWhole && !Buffer.isBuffer(next)) return this.#next();
-    const from = this.#skip(length);
-    return copyOf(this.#bytes, from, length);
+    const from = isWhole && !Buffer.isBuffer(next) ? null : this.#skip(length);
+    const bytes = from === null ? this.#next() : copyOf(this.#bytes, from, length);
+    this.#byteStrings ??= [];
+    this.#byteStrings.push(bytes);
+    return bytes;
   }
 
   #extension(length: number, depth: number): unknown {

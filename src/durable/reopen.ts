@@ -1,7 +1,6 @@
 /** The caller's side of `reopen`. It fetches the plan, checks it, and has the owner apply it. */
 
 import type { AskOptions } from '../actors/association/association.ts';
-import { copyOfMessage } from '../codec/copy.ts';
 import type { OptionRules } from '../errors/option-rules.ts';
 import { preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
@@ -81,10 +80,8 @@ export async function reopen(
   checkOptions('reopen', options, RULES);
   const { from, to, changes = {}, accept = [], once = 'reopen', confirm, by, ...limits } = options;
   checkPlaceholders('reopen', changes);
-  // The caller may refill this object while this call waits for the plan.
-  const kept = copyOfMessage(changes);
   const send = async (stamp: string | null) => {
-    const reopening = { from, to: [to].flat(), changes: kept, once, stamp };
+    const reopening = { from, to: [to].flat(), changes, once, stamp };
     const command = { type: 'reopen', by: checkBy(by), reopening } as const;
     const answer = (await router.manage(kind, key, command, limits)) as ReopenAnswer;
     if (typeof answer === 'boolean' || 'stamp' in answer) return answer;

@@ -22,7 +22,7 @@ export function askIf(host: RoomHost, key: string, request: AskIf, run: () => An
   const runIfExpected = () => {
     const room = rooms.get(key);
     const actual = { life: room?.life ?? null, version: room?.version, snapshot: room?.state };
-    const isMet = holds(request.expect, actual, (part) => codec.writeState([part]));
+    const isMet = holds(request.expect, actual, (part) => codec.contentOf([part]));
     return isMet ? run() : failure('unexpected');
   };
   const withState = (outcome: Outcome): Outcome =>

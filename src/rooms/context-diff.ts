@@ -135,7 +135,10 @@ export class ContextDiff {
     if (isDate(copy)) return isDate(live) && Object.is(copy.getTime(), live.getTime());
     if (isMap(copy)) return isMap(live) && this.#isEqual([...copy], [...live]);
     if (isSet(copy)) return isSet(live) && this.#isEqual([...copy], [...live]);
-    if (isBytes(copy)) return isBytes(live) && Buffer.compare(copy, live) === 0;
+    if (isBytes(copy)) {
+      const isAlike = isBytes(live) && Buffer.isBuffer(copy) === Buffer.isBuffer(live);
+      return isAlike && Buffer.compare(copy, live) === 0;
+    }
     return Buffer.compare(this.#encode(copy), this.#encode(live)) === 0;
   }
 }

@@ -83,7 +83,7 @@ export class RoomClient {
     if (options !== undefined) checkAskOptions(options);
     const { codec } = this;
     if (!codec || this.#starting || !this.actors.openLife)
-      return this.#hold(to, type, value, options, encoded);
+      return this.#hold(to, type, value, { ...options }, encoded);
     const data = encoded ?? codec.writeRequest(value);
     let reply: Uint8Array;
     try {
@@ -113,7 +113,7 @@ export class RoomClient {
     to: Target,
     type: TType,
     value: unknown,
-    options: AskOptions = {},
+    options: AskOptions,
     encoded?: Uint8Array,
   ): Promise<Result<TType>> {
     // The caller may modify the value while the request waits.

@@ -30,6 +30,10 @@ export class RoomCodec extends StateCodec {
     return this.#node.exposedActors.writeState(() => this.write(value, maxBytes));
   }
 
+  override contentOf(value: unknown): Uint8Array {
+    return this.#node.exposedActors.writeState(() => super.contentOf(value));
+  }
+
   /** Never throws: a result that cannot be sent becomes a failure, and such a cause a string. */
   writeOutcome(outcome: Outcome): Uint8Array {
     let problem: Outcome;

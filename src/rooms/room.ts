@@ -143,8 +143,9 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
 
   hasInput(input: unknown): boolean {
     const { codec } = this.host;
+    const plain = (request: unknown) => codec.decode(codec.contentOf(request));
     const own = this.#creation && codec.read(REQUEST, this.#creation.input);
-    return isDeepStrictEqual(own, codec.read(REQUEST, codec.writeRequest(input)));
+    return isDeepStrictEqual(plain(own), plain([input]));
   }
 
   /**

@@ -6,6 +6,7 @@ import type { Actors, NodeRun } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { withMatches } from '../actors/refs/matches.ts';
 import { stream } from '../actors/refs/observe.ts';
+import { withCopiedArguments } from '../codec/copy.ts';
 import { ownedByThisCopy } from '../errors/copies.ts';
 import { EntityError } from '../errors/durable.ts';
 import { checkIfExists } from '../errors/if-exists.ts';
@@ -113,7 +114,9 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
     },
     forget: async (key: string, options?: AskOptions) =>
       client.request(checkedKey(key), 'forget', undefined, options),
-    list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
+    ...withCopiedArguments({
+      list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
+    }),
   };
   liveRooms.set(ownedByThisCopy(handle), live);
   return handle;

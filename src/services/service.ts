@@ -1,4 +1,5 @@
 /** The caller's side of a service. */
+
 import type { Observable } from 'rxjs';
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Actors } from '../actors/actors.ts';
@@ -10,6 +11,7 @@ import { checkChoice, GroupRoute, type MemberChoice } from '../actors/group-rout
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { currentAndChanges } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
+import { copyOfMessage, copyOfOptions } from '../codec/copy.ts';
 import { KeptMessage } from '../codec/kept-message.ts';
 import { trackCall } from '../errors/first-calls.ts';
 import { ClusterNotStartedError } from '../errors.ts';
@@ -135,8 +137,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   /**
    * Calls a method that returns an async iterable, a Readable or a web stream, and returns its
    * items. Any other result is the only item. The call begins when you begin to read, and is
-   * cancelled when you leave the loop, unsubscribe or abort the signal. It takes the values of the
-   * input and of `meta` at that first read, so do not modify them before it.
+   * cancelled when you leave the loop, unsubscribe or abort the signal.
    *
    * `timeoutMs` is the longest wait for each item. Its default is that of the handle, or else
    * 60,000 ms. Pass `Infinity` for a subscription, and a signal to limit the whole stream. The
@@ -166,9 +167,11 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   ): ServiceStream<StreamItem<Awaited<ReturnType<NonNullable<TMethods[TName]>>>>>;
   stream(method: string, input?: unknown, options?: ServiceAskOptions): ServiceStream<unknown> {
     const reader = new StreamReader(() => `${this.name}.${method}`);
+    const maxBytes = this.#actors.openLife?.node.limits.maxMessageBytes;
+    const [ownInput, own] = [copyOfMessage(input, maxBytes), copyOfOptions(options, maxBytes)];
     return new ServiceStream(this.name, reader, () => ({
       clock: this.#actors.openLife?.ports.clock ?? systemClock,
-      done: trackCall(this.#ask(method, input, options ?? {}, reader)),
+      done: trackCall(this.#ask(method, ownInput, own ?? {}, reader)),
     }));
   }
 
@@ -223,22 +226,17 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
         if (keyed?.mustWait(asked)) {
           request.keep(run.node.limits.maxMessageBytes);
           const choose = () => route?.choose() ?? asked;
-          asked = await keyed.wait(choose, deadline, usableSignal(given.signal));
+          asked = await keyed.wait(choose, deadline, usableSignal(outer ? given.signal : signal));
           timeoutMs = Math.max(1, deadline - clock.now());
         }
         keyed?.sendTo(asked);
         const begun = health.begin(asked, deadline - timeoutMs);
         attempt = begun;
         if (reader) reader.onSubscribed = () => health.answered(begun);
-        const { payloadWarnings } = run.node;
-        const { asksWithBuffers } = payloadWarnings;
         const limits = { timeoutMs, signal };
         const answer = reader
           ? reader.ask(run.node, asked, request, limits, measured?.trace)
           : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
-        if (payloadWarnings.asksWithBuffers > asksWithBuffers) {
-          payloadWarnings.bufferSent(`${this.name}.${method}`, 'call');
-        }
         const result = readReply(await answer);
         request.release();
         keyed?.end();

@@ -610,6 +610,14 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await world.until(() => near.load().working + far.load().working === 0);
     });
 
+    test.each([0, 5, 1_500_000])('get and return %i bytes in their own class', async (size) => {
+      const { ask } = await serving(({ data }) => data);
+      const sent = [Buffer.alloc(size), new Uint8Array(size), 'x'.repeat(size)];
+      const classes = [];
+      for (const data of sent) classes.push((await ask({ data })).constructor.name);
+      expect(classes).toEqual(['Buffer', 'Uint8Array', 'Uint8Array']);
+    });
+
     test('have a queue that is bounded in bytes', async () => {
       const gate = new Gate();
       const limits = { maxConcurrentHandlers: 1, maxWaitingBytes: 1_000 };

@@ -192,9 +192,6 @@ export class IncomingAsks implements Asker {
     writer.number(code);
     writeAsk(writer, ask);
     writePayload(outbox, writer, value, foreign, target);
-    if (writer.hasBuffer && typeof source === 'string') {
-      this.#host.payloadWarnings?.bufferSent(source, 'reply');
-    }
     const isLarge = outbox.messageBytes > FIXED.smallReplyBytes;
     if (isLarge && isFull) return this.#borrow(outbox, ask, nameOf(source));
     if (!outbox.close(target)) throw tooLarge();

@@ -1,4 +1,4 @@
-/** Warns of replies that were dropped, and of calls that change the class of their bytes. */
+/** Warns of replies that were dropped. */
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
@@ -10,8 +10,6 @@ export class PayloadWarnings {
   /** The methods and actors whose dropped replies were reported since `#droppedSince`. */
   readonly #dropped = new Set<string>();
   #droppedSince = Number.NEGATIVE_INFINITY;
-  readonly #methodsWithBuffers = new Set<string>();
-  #asksWithBuffers = 0;
 
   constructor(host: WarningHost) {
     this.#host = host;
@@ -32,28 +30,6 @@ export class PayloadWarnings {
       `a reply of ${source} was dropped after its call had run, because the send queue to ` +
         `${caller} has reached \`limits.maxDataQueueBytes\` (${limits.maxDataQueueBytes} bytes). ` +
         'Request less data at once, or raise that limit',
-    );
-  }
-
-  /** A caller that sees this number grow during its ask knows that it has sent a `Buffer`. */
-  get asksWithBuffers(): number {
-    return this.#asksWithBuffers;
-  }
-
-  askHadBuffer(): void {
-    this.#asksWithBuffers += 1;
-  }
-
-  /** Warns once for each method, because its types still promise a `Buffer` to the receiver. */
-  bufferSent(method: string, part: 'call' | 'reply'): void {
-    const methods = this.#methodsWithBuffers;
-    if (methods.has(method) || methods.size >= FIXED.maxBufferWarnings) return;
-    methods.add(method);
-    this.#warn(
-      'CHARTMESH_BUFFER_SENT',
-      `a ${part} of the method ${method} contains a Buffer, which arrives as a plain Uint8Array, ` +
-        "so `toString('base64')` gives a list of numbers there. Send `new Uint8Array(buffer)`, so " +
-        'that the inferred type matches the value, and call `Buffer.from(bytes)` where you need a Buffer',
     );
   }
 

@@ -1,7 +1,6 @@
 /** Runs `list` and `count` against the store, without activating any entity. */
 import { EntityError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { LISTS } from '../../limits/durable.ts';
 import type { EntityHost } from '../entity/host/entity-host.ts';
@@ -9,7 +8,6 @@ import type { EntityKind } from '../entity/kind/kind.ts';
 import { readOf } from '../entity/kind/read-of.ts';
 import { shownState } from '../entity/storage/shown-state.ts';
 import { activityOf } from '../record/due-times.ts';
-import { withShortError } from '../record/long-error.ts';
 import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
 import { type Conditions, type Found, meets } from '../store/search.ts';
@@ -246,13 +244,8 @@ class Listing {
   }
 }
 
-/**
- * Builds the list item for a record.
- *
- * @throws EntityError `too_large` if the item does not fit in a message
- */
 function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedItem {
-  const { key, columns } = record;
+  const { columns } = record;
   const state = stateOf(record, host);
   const own = bareItemOf(record);
   // Also pass on the redacted error from the column `halted`, for operators' lists. They cannot
@@ -260,29 +253,11 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   // contain.
   const isRedacted = columns.halted !== null && columns.halted !== fieldsOf(state).halted;
   const redacted = isRedacted && { redactedHalted: columns.halted };
-  const item = { ...state, ...own, ...redacted, ...(cursor !== null && { cursor }) };
-  const isLarge = record.body.length > host.maxBytes / 2;
-  if (!isLarge || fits(item, host)) return item;
-  const shorter = withShortError(item);
-  if (shorter && fits(shorter, host)) return shorter;
-  const position = cursor === null ? 'its key' : JSON.stringify(cursor);
-  const remedy = `pass ${position} as \`after\` to continue after it`;
-  const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);
-  throw new EntityError(host.kind.name, 'too_large', 'no', { cause });
+  return { ...state, ...own, ...redacted, ...(cursor !== null && { cursor }) };
 }
 
 function bareItemOf({ key, columns }: Loaded): ListedItem {
   return { key, since: new Date(columns.since), revision: columns.revision ?? 0 };
-}
-
-function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
-  try {
-    // Each value takes at least one byte. If the caller's release allows fewer values, the reply
-    // fails as `too_large` when it is sent.
-    return form.outside.writeAsMessage(item, maxBytes).length <= maxBytes;
-  } catch {
-    return false;
-  }
 }
 
 /**

@@ -6,7 +6,7 @@ import type { RecordCodec } from './record-codec.ts';
  * Hashes an event. Equal events get the same hash, even if their fields are in a different order.
  */
 export function eventHash(event: object, codec: RecordCodec): string {
-  const { high, low } = hash64(codec.writeAsMessage(ordered(event), NO_LIMIT));
+  const { high, low } = hash64(codec.contentOf(ordered(event), NO_LIMIT));
   return `${high.toString(16)}-${low.toString(16)}`;
 }
 

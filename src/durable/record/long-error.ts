@@ -1,6 +1,7 @@
 /**
- * Shortens the error in the state of a failed sequence, so that the state fits into a message
- * between nodes. The state contains the error twice: in its context and in its output.
+ * Until 1.3.0 is gone: it reads no reply in pieces. So the error in the state of a failed sequence
+ * is shortened for it, until the state fits into one message. The state contains the error twice:
+ * in its context and in its output.
  */
 import { fieldsOf } from '../../fields.ts';
 
@@ -10,11 +11,22 @@ import { fieldsOf } from '../../fields.ts';
  */
 const KEPT_AT_EACH_END = 2_000;
 
+/** Shortens the state in a reply, or the items of a `list`. Null if there is nothing to shorten. */
+export function withShortErrors<TAnswer>(answer: TAnswer): TAnswer | null {
+  const { state, value, isResult } = fieldsOf(answer);
+  const shorter = withShortError(state);
+  if (shorter) return { ...answer, state: shorter };
+  const { items } = fieldsOf(value);
+  if (!isResult || !Array.isArray(items) || !items.some(withShortError)) return null;
+  const page = { ...fieldsOf(value), items: items.map((item) => withShortError(item) ?? item) };
+  return { ...answer, value: page };
+}
+
 /**
  * Returns a copy of the state with its error shortened. Returns null unless this is the state of a
  * sequence that has failed with a long error.
  */
-export function withShortError<TState>(state: TState): TState | null {
+function withShortError<TState>(state: TState): TState | null {
   const { context, output } = fieldsOf(state);
   const { outcome, error } = fieldsOf(output);
   if (outcome !== 'failed' || typeof error !== 'string') return null;

@@ -98,7 +98,7 @@ const codec = new RecordCodec(NOTHING_FOREIGN);
  * The encoded types of the messages that create an entity. In a body, the type follows the one byte
  * of the array's header, so a store can recognize a creation without decoding it.
  */
-export const CREATION_TYPES = ['create', 'replace'].map((type) => codec.write(type));
+export const CREATION_TYPES = ['create', 'replace'].map((type) => Buffer.from(codec.write(type)));
 
 export function isCreationBody(body: Uint8Array): boolean {
   return CREATION_TYPES.some((type) => type.equals(body.subarray(1, 1 + type.length)));

@@ -15,7 +15,7 @@ export type EventRequest = Extract<EntityRequest, { type: 'ask' }>;
 
 export interface CreationHost {
   /** Null while the node is not running. */
-  mesh(): Pick<EntityMesh, 'routes' | 'copy'> | null;
+  mesh(): Pick<EntityMesh, 'routes'> | null;
   send(call: CreationCall): Promise<unknown>;
   failure(call: CreationCall, reason: EntityErrorReason, cause: unknown): Error;
 }
@@ -51,10 +51,9 @@ export class CreationCall implements BurstCall {
    * be copied is sent at once, which fails with the usual error.
    */
   prepareToWait(): boolean {
-    const mesh = this.#host.mesh();
-    const copy = mesh ? mesh.copy(this.request.event) : copyOfMessage(this.request.event);
-    if (copy !== undefined) this.request.event = copy;
-    return copy !== undefined;
+    const { event } = this.request;
+    this.request.event = copyOfMessage(event);
+    return this.request.event !== event;
   }
 
   send(): Promise<unknown> {

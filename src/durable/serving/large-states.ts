@@ -1,4 +1,4 @@
-/** Warns before the state of an entity outgrows the messages in which its readers get it. */
+/** Warns when the state of an entity grows so large that its writes and reads become slow. */
 import { largestPartOf } from '../../codec/size-fault.ts';
 import { preview } from '../../errors.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
@@ -29,10 +29,9 @@ export class LargeStates {
     if (bytes <= this.#maxMessageBytes * WARNING_SHARE) return;
     if (this.#warnedKinds.has(kind)) return;
     this.#warnedKinds.add(kind);
-    const limit = `limits.maxMessageBytes (${kB(this.#maxMessageBytes)})`;
     const message =
       `The entity ${preview(stored.id)} stores ${kB(bytes)}${this.#largestField(stored)}. ` +
-      `Each write stores all of it, and snapshot() and pages fail once its state exceeds ${limit}. ` +
+      'Each write stores all of it, and each reader receives all of it. ' +
       'Keep data that grows in a table of your own, as docs/recipes/agent.md does with the messages of a chat. ' +
       `Further entities of ${preview(kind)} are not reported`;
     this.#warn({ code: 'CHARTMESH_LARGE_STATE', message });

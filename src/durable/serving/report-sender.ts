@@ -163,7 +163,7 @@ class ReportSender {
     const patch = patchOf(this.#sent, reports);
     if (patch === undefined && tag === this.#tag) return;
     // A notice above the limits of a message is skipped, and the next patch starts from the last
-    // one that was sent. If such a report is stored, the reply to the poll fails as `too_large`.
+    // one that was sent. If such a report is stored, the reply to the poll carries it.
     if (!this.#response.offer([tag, this.#count, patch ?? {}] satisfies ReportNotice)) return;
     this.#sent = reports;
     this.#count += 1;

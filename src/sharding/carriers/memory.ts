@@ -1,3 +1,4 @@
+import { copyOfBytes } from '../../codec/byte-strings.ts';
 import { NoShardSubscriberError, ShardOverloadedError } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
@@ -66,7 +67,7 @@ class MemoryCarrier implements Carrier {
     const { exchange, shard, type, headers, ttlMs, timeoutMs, extras } = frame;
     const since = this.#clock.now();
     // Copy the data, as a network would, so that neither side sees later changes.
-    const data = new Uint8Array(frame.data);
+    const data = copyOfBytes(frame.data);
     this.#queue.push({ exchange, shard, type, data, headers, ttlMs, timeoutMs, extras, since });
     return null;
   }
@@ -124,6 +125,6 @@ class MemoryCarrier implements Carrier {
 
   #reply(exchange: number, answer: CarriedAnswer): void {
     this.#cancels.delete(exchange);
-    this.#answered(exchange, 'data' in answer ? { data: new Uint8Array(answer.data) } : answer);
+    this.#answered(exchange, 'data' in answer ? { data: copyOfBytes(answer.data) } : answer);
   }
 }

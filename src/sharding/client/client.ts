@@ -1,6 +1,7 @@
 import type { Observable } from 'rxjs';
 import { isServiceCall } from '../../actors/association/deadlines.ts';
 import { eventsOf } from '../../actors/refs/observe.ts';
+import { copyOfOptions } from '../../codec/copy.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import { KeyRequiredError } from '../../errors/handlers.ts';
 import { InvalidShardError, InvalidShardingOptionError } from '../../errors/sharding.ts';
@@ -175,7 +176,11 @@ export class Client {
   key(key: string, ...options: readonly ClientOption[]): ScopedClient {
     return markSendErrors(() => {
       checkClientOptions(options);
-      return new ScopedClient(this, { shard: this.#targetShard(key), key, options });
+      return new ScopedClient(this, {
+        shard: this.#targetShard(key),
+        key,
+        options: options.map((each) => copyOfOptions(each)),
+      });
     });
   }
 
@@ -187,7 +192,10 @@ export class Client {
   shard(shard: number, ...options: readonly ClientOption[]): ScopedClient {
     return markSendErrors(() => {
       checkClientOptions(options);
-      return new ScopedClient(this, { shard: this.#checkShard(shard), options });
+      return new ScopedClient(this, {
+        shard: this.#checkShard(shard),
+        options: options.map((each) => copyOfOptions(each)),
+      });
     });
   }
 

@@ -1,3 +1,4 @@
+import { plainView } from '../../codec/bytes.ts';
 import { isBytes } from '../../codec/realm.ts';
 import { PayloadTooLargeError } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits/sharding.ts';
@@ -9,7 +10,7 @@ const NOTHING = new Uint8Array(0);
 
 export function toBytes(bytes: Bytes | undefined): Uint8Array {
   if (bytes === undefined) return NOTHING;
-  return typeof bytes === 'string' ? Buffer.from(bytes) : bytes;
+  return typeof bytes === 'string' ? plainView(Buffer.from(bytes)) : bytes;
 }
 
 export function utf8Text(bytes: Uint8Array): string {

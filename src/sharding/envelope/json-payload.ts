@@ -5,7 +5,7 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { check, type StandardSchema } from '../../actors/running/standard-schema.ts';
 import { join, stepTo } from '../../codec/payload-fault.ts';
 import { InvalidPayloadError } from '../../errors/handlers.ts';
-import { utf8Text } from './bytes.ts';
+import { toBytes, utf8Text } from './bytes.ts';
 
 /** The message type, the side of the exchange and the schema of a payload. */
 export interface PayloadSide {
@@ -23,7 +23,7 @@ export interface PayloadSide {
 export function writePayload(value: unknown, side: PayloadSide): Uint8Array {
   validated(value, side);
   if (value === undefined) return new Uint8Array(0);
-  return Buffer.from(toJson(value, side));
+  return toBytes(toJson(value, side));
 }
 
 /** Reads a value, and returns the result of its schema. @throws InvalidPayloadError */

@@ -1,5 +1,5 @@
 /** Splits a large message into pieces, and reassembles it. The last piece completes the message. */
-import { kept } from '../../codec/byte-strings.ts';
+import { kept, withClass } from '../../codec/byte-strings.ts';
 
 /** Calls `send` for all pieces but the last, each with its offset. Returns the last piece. */
 export function sendAhead(
@@ -53,13 +53,14 @@ export class Pieces {
     return true;
   }
 
-  /** The whole message, or null when a piece is missing or the message is too large. */
+  /** The whole message, in the class of `last`. Null if a piece is missing or it is too large. */
   end(at: number, last: Uint8Array): Uint8Array | null {
     const pieces = this.#pieces;
     const isWhole = at === 0 || at === this.#bytes;
     if (this.#bytes > 0) this.#forget();
     if (!isWhole || at + last.length > this.#maxBytes) return null;
-    return at === 0 ? last : joined([...pieces, last], at + last.length);
+    if (at === 0) return last;
+    return withClass(joined([...pieces, last], at + last.length), Buffer.isBuffer(last));
   }
 
   #forget(): void {

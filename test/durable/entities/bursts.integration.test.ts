@@ -110,14 +110,11 @@ test('600 overdue delays, each with an action, all fire in order', async () => {
   expect(mailed).toEqual(upTo(600));
 });
 
-test('a state of 16 MiB is stored but fails `snapshot` with its size, and one of 21 MiB is refused with the path of the large field', async () => {
+test('a state of 16 MiB is stored and read, and one of 21 MiB is refused with the path of the large field', async () => {
   const site = await EntityNodes.start(counters);
   const ref = site.get('counters', 'c');
   expect(await site.outcome(ref.ask({ type: 'fill', bytes: 16 * 2 ** 20 }))).toBeUndefined();
-  expect(await site.outcome(ref.snapshot())).toMatchObject({
-    reason: 'too_large',
-    cause: { message: expect.stringMatching(/has 1677\d{4} bytes/) },
-  });
+  expect(await site.context('counters', 'c')).toHaveProperty('text.length', 16 * 2 ** 20);
   expect(await site.outcome(ref.ask({ type: 'fill', bytes: 21 * 2 ** 20 }))).toMatchObject({
     reason: 'not_storable',
     cause: { message: expect.stringContaining('context.text') },

@@ -35,7 +35,7 @@ test('a record above half of `maxMessageBytes` is reported once for each kind', 
   await say(notes, 'n-1', 6);
   expect(warnings).toEqual([
     expect.stringMatching(
-      /^The entity "chats\/c-1" stores 60 kB, of which about 60 kB are in "context.messages"\..*maxMessageBytes \(110 kB\).*docs\/recipes\/agent.md/,
+      /^The entity "chats\/c-1" stores 60 kB, of which about 60 kB are in "context.messages"\..*docs\/recipes\/agent.md/,
     ),
     expect.stringContaining('"notes/n-1"'),
   ]);

@@ -102,15 +102,13 @@ describe('the pages of a list', () => {
     expect(await shop.keys({}, 'n2')).toBe('a b c d e');
   });
 
-  test('fail with the key of an entity that is too large for any message', async () => {
+  test('include an entity that is too large for any message', async () => {
     const shop = await IndexedOrders.start(kind, null);
     for (const key of 'abc') await shop.add(key, { one: 'x'.repeat(600_000) });
     await shop.ask('b', { type: 'set', values: { two: 'y'.repeat(600_000) } });
-    expect(await shop.outcome(shop.orders('n2').list())).toMatchObject({
-      reason: 'too_large',
-      cause: { message: expect.stringContaining('The entity "b" does not fit into a message') },
-    });
-    expect(await shop.sim.settle(shop.orders('n2').list({ after: 'b' }))).toHaveLength(1);
+    const items = await shop.sim.settle(shop.orders('n2').list());
+    expect(items.map(({ key }) => key)).toEqual(['a', 'b', 'c']);
+    expect(items[1]).toHaveProperty('context.two.length', 600_000);
   });
 });
 

@@ -14,7 +14,7 @@ test('the stored outputs of a halted entity are a trailing field of format 2, wh
     { path: 'payment', name: 'charge', key: 'orders/halted/jYgbYyTR#1', attempt: 1, version: 1 },
     { path: 'parcel', name: 'label', key: 'orders/halted/jYgbYyTR#2', attempt: 1, version: 1 },
   ]);
-  expect(codec.write(envelope, 2)).toEqual(body);
+  expect(Buffer.from(codec.write(envelope, 2))).toEqual(body);
 });
 
 testSample('outputs-1', async (store) => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { defineKind, entities } from '../../../src/durable/index.ts';
+import { withShortErrors } from '../../../src/durable/record/long-error.ts';
 import { sequence } from '../../../src/machine.ts';
 import { openBank } from '../../console/views/bank.ts';
 
@@ -12,25 +13,29 @@ const machine = sequence<{ lines: number }>()
   .done();
 const kind = defineKind({ name: 'photos', machine });
 
-test.for(['n1', 'n2'])(
-  'read from %s, the error of a failed job is shortened only if the state would not fit into a message',
-  async (node) => {
-    const { sim, cluster } = await openBank(2);
-    entities(cluster, kind);
-    const photos = entities<typeof kind>(sim.node(node).cluster, { name: 'photos' });
-    const fitting = await sim.settle(photos.create('a', { lines: 40_000 }));
-    const long = await sim.settle(photos.create('b', { lines: 70_000 }));
-    expect(await sim.settle(long.result())).toMatchObject({ error: errorOf(70_000) });
-    const error = expect.stringMatching(
-      /^convert failed\n.*696,0\d\d more characters.*disk is full$/s,
-    );
-    const states = [
-      { output: { error: errorOf(40_000) } },
-      { output: { error }, context: { end: { error } } },
-    ];
-    expect(await sim.settle(photos.list())).toMatchObject(states);
-    expect(await sim.settle(Promise.all([fitting.snapshot(), long.snapshot()]))).toMatchObject(
-      states,
-    );
-  },
-);
+async function failedJob(node: string) {
+  const { sim, cluster } = await openBank(2);
+  entities(cluster, kind);
+  const photos = entities<typeof kind>(sim.node(node).cluster, { name: 'photos' });
+  const job = await sim.settle(photos.create('a', { lines: 70_000 }));
+  expect(await sim.settle(job.result())).toMatchObject({ error: errorOf(70_000) });
+  return { state: await sim.settle(job.snapshot()), items: await sim.settle(photos.list()) };
+}
+
+test.for(['n1', 'n2'])('read from %s, the long error of a failed job is whole', async (node) => {
+  const { state, items } = await failedJob(node);
+  const whole = { output: { error: errorOf(70_000) } };
+  expect([state, ...items]).toMatchObject([whole, whole]);
+});
+
+test('for a caller that cannot join pieces, a long error keeps its beginning and its end', async () => {
+  const { state, items } = await failedJob('n1');
+  const error = expect.stringMatching(
+    /^convert failed\n.*696,0\d\d more characters.*disk is full$/s,
+  );
+  const short = { output: { error }, context: { end: { error } } };
+  expect(withShortErrors({ state })).toMatchObject({ state: short });
+  const page = withShortErrors({ value: { items }, isResult: true });
+  expect(page).toMatchObject({ value: { items: [short] } });
+  expect(withShortErrors(page)).toBeNull();
+});

@@ -61,7 +61,7 @@ describe('an envelope', () => {
     const envelope = made({ ttlMs: 50, headers: { a: 'b' } }, clock);
     clock.advance(20);
     const stamped = envelope.stamped(clock);
-    expect(stamped).toMatchObject({ ...BASE, data: Buffer.from('x'), ttlMs: 50 });
+    expect(stamped).toMatchObject({ ...BASE, data: Uint8Array.of(120), ttlMs: 50 });
     expect([stamped.createdAtMs, stamped.ttl(), stamped.getHeader('a')]).toEqual([
       NOW + 20,
       50,

@@ -117,7 +117,7 @@ export function nextRow(
   // Point `envelope.record` to the copy of `body` inside `bytes`, to save memory. `body` itself
   // is a slice of a larger buffer that other records share, and the envelope would keep that
   // whole buffer alive.
-  const recordAt = bytes.indexOf(body);
+  const recordAt = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(body);
   envelope.record = bytes.subarray(recordAt, recordAt + body.length);
   const row = { body: bytes, due: halted === null ? envelope.due : null, columns };
   return { row, envelope, transitions };

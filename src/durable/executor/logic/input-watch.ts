@@ -15,7 +15,7 @@ const codec = new RecordCodec({ ...ANY_REFERENCE, fromParts: (parts) => parts })
  * Encodes the input for a later comparison. Returns null if it is a primitive value, or cannot be
  * encoded.
  */
-export function encodedInput(input: unknown): Buffer | null {
+export function encodedInput(input: unknown): Uint8Array | null {
   if (typeof input !== 'object' || input === null) return null;
   try {
     return codec.write(input, RECORD_LIMITS);
@@ -25,10 +25,12 @@ export function encodedInput(input: unknown): Buffer | null {
 }
 
 /** The path of the first change since `encodedInput`, such as `input.users`; null without one. */
-export function changedPath(before: Buffer, input: unknown): string | null {
+export function changedPath(before: Uint8Array, input: unknown): string | null {
   const after = encodedInput(input);
   if (after === null) return 'input';
-  return after.equals(before) ? null : `input${pathBetween(codec.read(before), codec.read(after))}`;
+  return Buffer.compare(after, before) === 0
+    ? null
+    : `input${pathBetween(codec.read(before), codec.read(after))}`;
 }
 
 function pathBetween(before: unknown, after: unknown): string {

@@ -5,8 +5,10 @@
  * whose reply follows the last returned request. Only then do the returned requests go to the next
  * owner, ahead of the later ones. So a request needs no copy and no sequence number.
  */
+
 import type { Association } from '../../../actors/association/association.ts';
 import { Deadlines } from '../../../actors/association/deadlines.ts';
+import { copyOfBytes } from '../../../codec/byte-strings.ts';
 import { MOVES } from '../../../limits/moves.ts';
 import type { Clock } from '../../../ports.ts';
 import type { RequestFrame } from '../../requests/carrier.ts';
@@ -77,7 +79,7 @@ export class Rerouting {
   /** Holds a new request. Returns false if the buffer is full. */
   hold(frame: RequestFrame): boolean {
     if (!this.#moves.has(frame.shard)) this.#begin(frame.shard, null, 'route');
-    return this.#add(this.#later, { ...frame, data: new Uint8Array(frame.data) });
+    return this.#add(this.#later, { ...frame, data: copyOfBytes(frame.data) });
   }
 
   /** Holds a returned request. Returns false if the buffer is full. */

@@ -17,7 +17,7 @@ import type {
 } from '../../requests/carrier.ts';
 import type { NatsConnection, NatsMessage } from './connection.ts';
 import { ExpiringMap } from './expiring-map.ts';
-import { extrasHeader, KIND, readAnswer, readTake, writeRequest } from './frame.ts';
+import { headerOf, KIND, readAnswer, readTake, restoreClass, writeRequest } from './frame.ts';
 import { type NatsInbox, NatsLink, natsInbox } from './link.ts';
 import { Parts, partsOf } from './parts.ts';
 import { NatsResponder } from './responder.ts';
@@ -113,7 +113,7 @@ export class NatsCarrier implements Carrier {
     if (failure) return failure;
     if (this.link.isFull) return new ShardOverloadedError(shard, 'carrier');
     const bytes = writeRequest(frame);
-    const header = extras && this.link.takesHeaders ? extrasHeader(extras) : undefined;
+    const header = this.link.takesHeaders ? headerOf(frame.data, extras) : undefined;
     const subject = this.subjects.ofShard(shard);
     if (bytes.length + (header?.length ?? 0) <= this.link.maxPayloadBytes) {
       const isSent = this.link.publish(subject, bytes, this.inbox.prefix + nameOf(frame), header);
@@ -157,15 +157,16 @@ export class NatsCarrier implements Carrier {
   }
 
   /** Handles a message in the inbox. */
-  #arrived(name: string, { data, headers }: NatsMessage): void {
+  #arrived(name: string, message: NatsMessage): void {
+    const { data, headers } = message;
     if (isOfParts(name)) return this.parts.add(name, data, null);
     if (data.length === 0) {
       if (headers?.code !== NO_RESPONDERS) return;
       this.#answer(name, { failure: writeFailure(new NoShardSubscriberError(shardOf(name))) });
     } else if (data[0] === KIND.take) this.#offerAccepted(name, readTake(data));
     else if (data[0] === KIND.part) {
-      this.parts.add(name, data, (whole) => this.#settle(name, whole));
-    } else this.#settle(name, data);
+      this.parts.add(name, data, (whole) => this.#settle(name, whole, message));
+    } else this.#settle(name, data, message);
   }
 
   #offerAccepted(name: string, subject: string): void {
@@ -176,8 +177,9 @@ export class NatsCarrier implements Carrier {
     }
   }
 
-  #settle(name: string, bytes: Uint8Array): void {
+  #settle(name: string, bytes: Uint8Array, message: NatsMessage): void {
     const answer = readAnswer(bytes);
+    if (answer && 'data' in answer) restoreClass(answer.data, message);
     if (answer) this.#answer(name, answer);
   }
 

@@ -4,6 +4,7 @@
  * trailing spaces.
  */
 
+import { withClass } from '../../../codec/byte-strings.ts';
 import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import type { WireFailure } from '../../envelope/failure.ts';
 import type { Headers } from '../../envelope/headers.ts';
@@ -161,6 +162,8 @@ class FrameReader {
 }
 
 const HEADER = 'Chartmesh-Extras';
+/** Says that the data of a request or a reply is a `Buffer`. */
+const BUFFER_HEADER = 'Chartmesh-Buffer';
 
 /** A minimal stand-in for the NATS client's headers object, of which it only calls `encode`. */
 export interface ExtrasHeader {
@@ -168,11 +171,19 @@ export interface ExtrasHeader {
   encode(): Uint8Array;
 }
 
-export function extrasHeader(extras: FrameExtras): ExtrasHeader {
+/** The NATS headers for a request or a reply with this data. Undefined if it needs none. */
+export function headerOf(data: unknown, extras?: FrameExtras): ExtrasHeader | undefined {
   // JSON has no raw line breaks, so it is a valid header value.
-  const json = JSON.stringify(writeExtras(extras));
-  const bytes = Buffer.from(`NATS/1.0\r\n${HEADER}: ${json}\r\n\r\n`);
+  let lines = extras ? `${HEADER}: ${JSON.stringify(writeExtras(extras))}\r\n` : '';
+  if (Buffer.isBuffer(data)) lines += `${BUFFER_HEADER}: 1\r\n`;
+  if (lines === '') return undefined;
+  const bytes = Buffer.from(`NATS/1.0\r\n${lines}\r\n`);
   return { length: bytes.length, encode: () => bytes };
+}
+
+/** Gives the decoded data of a message the class that it was sent with. */
+export function restoreClass(data: Uint8Array, { headers }: NatsMessage): void {
+  withClass(data, Boolean(headers?.get?.(BUFFER_HEADER)));
 }
 
 export function extrasOf({ headers }: NatsMessage): FrameExtras | undefined {

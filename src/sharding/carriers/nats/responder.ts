@@ -14,7 +14,16 @@ import { utf8Text } from '../../envelope/bytes.ts';
 import { writeFailure } from '../../envelope/failure.ts';
 import type { CarriedAnswer, RequestFrame, ShardSubscriber } from '../../requests/carrier.ts';
 import type { NatsMessage, NatsSubscription } from './connection.ts';
-import { extrasOf, KIND, readRequest, writeAnswer, writeTake } from './frame.ts';
+import {
+  type ExtrasHeader,
+  extrasOf,
+  headerOf,
+  KIND,
+  readRequest,
+  restoreClass,
+  writeAnswer,
+  writeTake,
+} from './frame.ts';
 import type { NatsInbox, NatsLink } from './link.ts';
 import { type Parts, partsOf } from './parts.ts';
 import { nameOfParts, OWNERS, type ShardSubjects } from './subjects.ts';
@@ -54,7 +63,11 @@ export class NatsResponder {
   readonly #endingCancels = new Map<NatsSubscription, Set<string>>();
   /** Number of running requests at which the next sweep starts. */
   #sweepAt = MIN_SWEEP;
-  #unsent: { readonly reply: string; readonly bytes: Uint8Array }[] = [];
+  #unsent: {
+    readonly reply: string;
+    readonly bytes: Uint8Array;
+    readonly header: ExtrasHeader | undefined;
+  }[] = [];
   #unsentBytes = 0;
   #hasWarned = false;
 
@@ -119,7 +132,7 @@ export class NatsResponder {
   up(): void {
     const unsent = this.#unsent;
     this.#forgetUnsent();
-    for (const { reply, bytes } of unsent) this.#send(reply, bytes);
+    for (const { reply, bytes, header } of unsent) this.#send(reply, bytes, header);
   }
 
   over(): void {
@@ -204,6 +217,7 @@ export class NatsResponder {
     const { reply = '' } = message;
     if (read === null)
       return this.#refuse(reply, new InvalidEnvelopeError('the message is not a request'));
+    restoreClass(read.data, message);
     const frame = { ...read, extras: extrasOf(message) };
     let isAnswered = false;
     const cancel = subscriber.deliver(frame, (answer) => {
@@ -235,19 +249,20 @@ export class NatsResponder {
   #answer(reply: string, answer: CarriedAnswer): void {
     if (reply === '') return;
     const bytes = writeAnswer(answer);
-    if (this.#link.isUp) return this.#send(reply, bytes);
+    const header = 'data' in answer && this.#link.takesHeaders ? headerOf(answer.data) : undefined;
+    if (this.#link.isUp) return this.#send(reply, bytes, header);
     if (this.#unsent.length >= MAX_UNSENT) return;
     if (this.#unsentBytes + bytes.length > MAX_UNSENT_BYTES) return;
-    this.#unsent.push({ reply, bytes });
+    this.#unsent.push({ reply, bytes, header });
     this.#unsentBytes += bytes.length;
   }
 
-  #send(reply: string, bytes: Uint8Array): void {
+  #send(reply: string, bytes: Uint8Array, header: ExtrasHeader | undefined): void {
     // Drop the reply if the server is too slow. The request times out.
     if (this.#link.isFull) return;
-    const max = this.#link.maxPayloadBytes;
-    if (bytes.length <= max) this.#link.publish(reply, bytes);
-    else for (const part of partsOf(bytes, KIND.part, max)) this.#link.publish(reply, part);
+    const max = this.#link.maxPayloadBytes - (header?.length ?? 0);
+    const parts = bytes.length <= max ? [bytes] : partsOf(bytes, KIND.part, max);
+    for (const part of parts) this.#link.publish(reply, part, undefined, header);
   }
 
   #forgetUnsent(): void {

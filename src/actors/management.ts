@@ -20,7 +20,7 @@ interface LocalReplica {
   report(): ReplicaReport;
   /** Ends the streams without a timeout, and returns the calls that another replica can take. */
   beginStop(): void;
-  /** Returns all waiting calls to their callers, and cuts off the open streams. */
+  /** Returns all waiting calls to their callers, and cuts off the running ones. */
   handBack(): void;
 }
 

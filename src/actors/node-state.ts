@@ -7,6 +7,7 @@ import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import type { MembershipStatus } from '../membership/split-brain.ts';
 import type { ClusterStore } from '../ports.ts';
+import type { EntityMove } from './drain.ts';
 import type { NodeManager } from './management.ts';
 import type { EntityRouter } from './refs/entity-ref.ts';
 
@@ -28,6 +29,7 @@ export interface LifecycleState {
   /** The machines and actors of this node, across all of its runs. */
   readonly inventory: Inventory;
   readonly news: NewsSource;
+  readonly leaveTimeoutMs: number;
   /** The option `store` of the last start. */
   readonly store: ClusterStore | null;
   /** Null without a store. */
@@ -48,6 +50,9 @@ export interface EntitiesState {
   readonly router: EntityRouter;
   /** Whether the application has given this node a kind to serve. */
   servesKinds(): boolean;
-  /** The longest `handOverMs` of the kinds that this node serves, or 0 if it serves none. */
-  handOverMs(): number;
+  /**
+   * Prepares the hand-over of a stop. `staying` are the other nodes that are not stopping.
+   * `handOverMs` is the longest one that a served kind has set, or 0.
+   */
+  move(staying: () => readonly string[]): EntityMove & { readonly handOverMs: number };
 }

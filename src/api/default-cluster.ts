@@ -71,7 +71,6 @@ class DefaultCluster extends LocalCluster {
  *   nodeName: 'api',
  *   seeds: ['10.0.0.5:4369'],
  *   clusterSecret: process.env.CHARTMESH_SECRET,
- *   stopOnSignals: true,
  * });
  * ```
  */

@@ -37,8 +37,8 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  * JSON. Other requests go to `next`, or get 404 if there is no `next`.
  *
  * `/livez` fails only if the process needs a restart. `/readyz` fails while `cluster.ready()`
- * reports that the node is not ready. With `stopOnSignals`, `/readyz` fails as soon as SIGTERM or
- * SIGINT arrives, although the node keeps serving the requests that are still running.
+ * reports that the node is not ready. `/readyz` also fails as soon as a SIGTERM or
+ * SIGINT begins a stop, although the node keeps serving the requests that are still running.
  *
  * Call `entities` before `start`, because otherwise the node reports that it is ready before it can
  * serve its entities. A node is ready even if its seeds do not answer, because the first node of a

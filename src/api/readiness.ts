@@ -24,7 +24,7 @@ export interface Readiness {
 
 const READY: Readiness = { isReady: true, reason: null, detail: null };
 
-/** Ready without `stopOnSignals`. `healthHandler` recognizes this object by its identity. */
+/** Ready without `stopOnSignals: true`. `healthHandler` recognizes this object by its identity. */
 export const READY_DESPITE_SIGNALS: Readiness = { ...READY };
 
 const DETAILS = {
@@ -39,7 +39,8 @@ export const STOPPING = unready('stopping', DETAILS.stopping);
 export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actors): Readiness {
   const { isBroken, isLeaving, node, status } = lifecycle;
   if (isBroken) return unready('broken', DETAILS.broken);
-  if (isLeaving) return STOPPING;
+  // A request that was accepted before the signal may check this.
+  if (isLeaving) return lifecycle.servesRequests ? READY : STOPPING;
   const waiting = status === 'starting' && lifecycle.waiting;
   if (waiting) return unready('starting', `the node ${waitingText(waiting)}`);
   if (status !== 'running') return unready(status, DETAILS[status]);

@@ -128,7 +128,7 @@ const ASK_ADVICE = {
       'The node of the actor is gone: find or spawn another one, and ask again. Unless `delivered` is `no`, the message may have run, so repeat only an idempotent one.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
     stopped:
-      'The actor ended before it answered: find or spawn another one. Unless `delivered` is `no`, repeat only an idempotent message.',
+      'The actor ended before it answered: find or spawn another one. If its node was stopping, raise `leaveTimeoutMs` there. Unless `delivered` is `no`, repeat only an idempotent message.',
     stopping: 'The node of the actor is stopping, and accepts no more asks: ask another actor.',
     failed: 'The actor threw the error in `error.cause`.',
     busy: "The actor's mailbox is full, the actor is restarting, or its unsent replies exceed `limits.maxDataQueueBytes`: send fewer asks, or retry later.",
@@ -158,7 +158,8 @@ export const isAskReason = reasonIn(ASK_ADVICE);
  *
  * - `maybe` for `timeout`.
  * - `maybe` for `node_down` and `cancelled`, or `no` if the ask had not been sent yet.
- * - `yes` for `stopped`, or `no` if the ask still waited in the mailbox.
+ * - `yes` for `stopped`, or `no` if the ask still waited in the mailbox. It may be `maybe` if the
+ *   stop of a node has cut the ask off.
  * - `yes` for `failed`, `not_serializable` and `overloaded`.
  * - `no` for all other reasons.
  *

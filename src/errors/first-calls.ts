@@ -6,6 +6,7 @@
 
 /** Null except during the synchronous start of an attempt. */
 let collected: unknown[] | null = null;
+let isCutOffByExit: ((error: unknown) => boolean) | null = null;
 /** The number of `ClusterError`s that this process has created. */
 export let errorCount = 0;
 const serials = new WeakMap<object, number>();
@@ -45,9 +46,18 @@ export function predates(error: object, count: number): boolean {
  */
 export function trackCall<T>(call: Promise<T>): Promise<T> {
   const errors = collected;
-  if (errors === null) return call;
+  if (errors === null && isCutOffByExit === null) return call;
   return call.catch((error: unknown) => {
-    errors.push(error);
+    if (isCutOffByExit?.(error)) return new Promise(() => {});
+    errors?.push(error);
     throw error;
   });
+}
+
+/**
+ * From now on, a call stays pending if `isCutOff` accepts its error, because the process
+ * is about to exit. A script that catches errors would otherwise skip the rest of its work.
+ */
+export function holdCallsOnExit(isCutOff: (error: unknown) => boolean): void {
+  isCutOffByExit = isCutOff;
 }

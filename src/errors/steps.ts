@@ -16,7 +16,7 @@ const STEP_ADVICE = {
     not_repeated:
       'Ask the provider whether the call took effect, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
     hand_over:
-      "Without `atMostOnce`, the step runs again on the entity's next node. To let it finish, raise `handOverMs` of its kind: a running attempt gets half of that time.",
+      "Without `atMostOnce`, the step runs again on the entity's next node. To let it finish, raise `leaveTimeoutMs`. If its kind has `handOverMs`, raise that instead: a running attempt gets half of that time.",
     inner_call:
       'Move the chartmesh call that failed inside the step to a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
     unsettled: UNSETTLED_ADVICE,
@@ -30,7 +30,8 @@ const TEXTS: Record<StepErrorReason, string> = {
   timeout: 'timed out',
   interrupted: 'was interrupted before its result was stored',
   not_repeated: 'has an unknown outcome, and is not repeated, because the step has `atMostOnce`',
-  hand_over: 'was interrupted by the shutdown of its node, after half of `handOverMs`',
+  hand_over:
+    'was interrupted by the shutdown of its node, which `leaveTimeoutMs` or `handOverMs` limits',
   inner_call:
     'failed in a call that began after its first `await`, so its earlier work may have taken effect',
   unsettled: 'was aborted and has not ended, so it holds a permit that other steps wait for',

@@ -30,7 +30,7 @@ export function flappingAdvice({ cause, hasRestarted }: FlappingPeer): string {
   if (cause === 'silent' || cause === 'stalled')
     return 'Check whether its process is paused or blocks its event loop, and whether the network drops packets';
   if (hasRestarted)
-    return 'Check its log and its supervisor for why it crashes or is killed. If it is restarted on purpose, start it with `stopOnSignals: true`';
+    return 'Check its log and its supervisor for why it crashes or is killed. If it is restarted on purpose, end it with SIGTERM, and let it finish its stop';
   // A node that was frozen finds that its peers have closed their connections meanwhile.
   if (cause === 'closed')
     return 'Check the network and any proxy between the nodes, and whether the node that lost it was itself paused';

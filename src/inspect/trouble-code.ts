@@ -35,7 +35,7 @@ export type TroubleCode =
    * `resolve`. If it is unreadable, deploy the missing part again, or `forget` the job.
    */
   | 'DEBOUNCE_BLOCKED'
-  /** A node's stop has interrupted an attempt of a step. Raise `handOverMs`. */
+  /** A node's stop has interrupted an attempt of a step. Raise `leaveTimeoutMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /**
    * An attempt has ended without a stored result, and runs again under the same idempotency key.

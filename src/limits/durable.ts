@@ -42,7 +42,7 @@ export const DURABLE = {
   messageForMs: 7_776_000_000,
   /** Cap on retention times: longer ones, such as `Infinity`, count as a hundred years. */
   maxKeptMs: 3_155_760_000_000,
-  /** The time for a stopping node to hand over its entities. */
+  /** The default of `handOverMs` in every move except the stop of a node. */
   handOverMs: 5_000,
   /** Timeout of one long poll for an entity's next state. The caller then polls again. */
   watchMs: 60_000,

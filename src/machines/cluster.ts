@@ -63,7 +63,7 @@ export type LifecycleEvent =
   | { readonly type: 'handOver.done' }
   /** Every `terminate` has finished, or its time is up. */
   | { readonly type: 'terminate.done' }
-  /** Raised by the chart itself, `leaveTimeoutMs` after the goodbye began. */
+  /** Raised by the chart itself, when the time for the goodbye and for closing is up. */
   | { readonly type: 'leave.timeout' }
   /** Every peer has acknowledged the goodbye or has gone. */
   | { readonly type: 'goodbye.done' }
@@ -86,7 +86,7 @@ const unprovided: NodeEffect = fromCallback(() => {
 });
 
 /** The share of the leave timeout for the goodbye. The rest is for closing. */
-const GOODBYE_SHARE = 0.8;
+export const GOODBYE_SHARE = 0.8;
 
 const NO_OPTIONS: StartOptions = { seeds: [], joinTimeoutMs: 0, leaveTimeoutMs: 0 };
 

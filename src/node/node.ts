@@ -23,7 +23,7 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
    */
   readonly minIncarnation: number;
   /** Hands the entities over to other nodes. Calls `done` once, possibly synchronously. */
-  readonly handOver: (done: () => void) => void;
+  readonly handOver: (done: () => void) => () => void;
 }
 
 /** A node whose port is bound, as the facade uses it. */
@@ -149,17 +149,22 @@ export class ClusterNode implements Effects {
   }
 
   drain(report: (event: LifecycleEvent) => void): () => void {
-    const { config, dataPlane } = this.#boundCore();
-    return dataPlane.drain.finishAsks(config.leaveTimeoutMs, () => report({ type: 'drain.done' }));
+    return this.#boundCore().dataPlane.drain.finishAsks(() => report({ type: 'drain.done' }));
   }
 
   handOver(report: (event: LifecycleEvent) => void): () => void {
-    this.#input.handOver(() => report({ type: 'handOver.done' }));
-    return () => {};
+    return this.#input.handOver(() => report({ type: 'handOver.done' }));
   }
 
   terminate(report: (event: LifecycleEvent) => void): () => void {
     return this.#boundCore().dataPlane.drain.terminate(() => report({ type: 'terminate.done' }));
+  }
+
+  get goodbyeMs(): number {
+    return Math.min(
+      this.#input.config.partingMs,
+      this.#core?.dataPlane.drain.goodbyeMs ?? Infinity,
+    );
   }
 
   #boundCore(): Core {
@@ -176,7 +181,7 @@ export class ClusterNode implements Effects {
       return () => {};
     }
     core.dataPlane.leaving?.();
-    const cancel = core.sessionLifecycle.sayGoodbye(done);
+    const cancel = core.sessionLifecycle.sayGoodbye(this.goodbyeMs, done);
     const { dataPlane, seeds, warn } = core;
     const published = dataPlane.topicPublisher.count;
     const unreached = published > 0 && !seeds.hasMetNode ? seeds.unreached : [];

@@ -52,6 +52,8 @@ export interface Guard {
   created(child: AnyActorRef): void;
   /** Returns true to drop the event that has thrown, and false to let the actor fail. */
   refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean;
+  /** An action has returned a promise. */
+  awaitAction(promise: Promise<unknown>): void;
   /** An action has thrown or rejected after its transition. */
   actionFailed(name: string, eventType: string, error: unknown): void;
   /** A `sendTo` goes to an address that only an entity can reach. */
@@ -235,7 +237,7 @@ class HeldEffects {
     const failed = (error: unknown) => this.#guard.actionFailed(type, info.event.type, error);
     try {
       const result: unknown = exec?.(info, params);
-      if (isThenable(result)) result.then(undefined, failed);
+      if (isThenable(result)) this.#guard.awaitAction(Promise.resolve(result).catch(failed));
     } catch (error) {
       failed(error);
     }

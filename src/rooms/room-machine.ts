@@ -299,6 +299,10 @@ export class RoomMachine implements Guard, ActorHost {
     return true;
   }
 
+  awaitAction(promise: Promise<unknown>): void {
+    this.#owner.carrier.awaitAction(promise);
+  }
+
   actionFailed(name: string, eventType: string, error: unknown): void {
     this.#warn(`keeps its new state, but its action ${preview(name)} threw`, eventType, error);
   }

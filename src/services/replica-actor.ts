@@ -126,7 +126,7 @@ export class ReplicaActor implements LocalActor, CallHost {
 
   handBack(): void {
     this.#waiting.handBack();
-    for (const call of this.#running.all) if (call.isStream) call.cutOff();
+    for (const call of this.#running.all) call.cutOff();
   }
 
   /** A replica has no state. */

@@ -267,7 +267,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
   /**
    * Resolves once this node knows a replica that has the method. The default timeout is 30,000 ms.
    * If `signal` is aborted, the promise rejects with the signal's reason. A wait of 15 seconds
-   * causes the warning `CHARTMESH_NO_REPLICA`. If `stopOnSignals` ends the process meanwhile, the
+   * causes the warning `CHARTMESH_NO_REPLICA`. If a signal ends the process meanwhile, the
    * promise stays pending.
    *
    * @throws EmptyGroupError (the timeout has expired), InvalidArgumentError,

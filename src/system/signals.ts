@@ -1,4 +1,4 @@
-/** The option `stopOnSignals`. All nodes of a process share one listener for each signal. */
+/** Stops the nodes of a process on a signal. They all share one listener for each signal. */
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FIXED } from '../limits.ts';
@@ -12,9 +12,7 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const NPM_ADVICE =
   'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
   'and not through `npm` or `npx`.';
-const LONGER_ADVICE =
-  'To wait longer, pass the promise of the handler to `Cluster.waitUntil`, and raise ' +
-  '`leaveTimeoutMs`.';
+const LONGER_ADVICE = 'To wait longer, raise `leaveTimeoutMs`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
  * see the other's listener and leave it to that one to exit the process.
@@ -22,30 +20,41 @@ const LONGER_ADVICE =
 const SHARED = Symbol.for('chartmesh.signals');
 
 type Signal = NodeJS.Signals;
-/** `endsProcess` is true if the process exits as soon as all nodes have stopped. */
-type Stop = (endsProcess: boolean) => Promise<void>;
-/** Notifies the peers of the stop, and resolves once they know of it. */
-type Announce = () => Promise<void>;
 
-type Work = {
+/** What a stopping node needs to know about its process. */
+export interface SignalStop {
+  /** Whether the process exits as soon as all nodes have stopped. */
+  readonly endsProcess: boolean;
+  /** The time since the signal. */
+  readonly elapsedMs: number;
+  /** Resolves once the HTTP requests that the process has accepted have ended. */
+  readonly drained: Promise<unknown>;
+  areRunning(): boolean;
+  /** Whether later requests still need the node. It is polled once the node's work has ended. */
+  needNode(): boolean;
+}
+
+export interface SignalledNode {
+  /** True if `stopOnSignals` is not set. The node then leaves the signal to any other listener. */
+  readonly isImplicit: boolean;
+  readonly leaveTimeoutMs: number;
+  /** Notifies the peers of the stop, and resolves once they know of it. */
+  announce(): Promise<void>;
+  stop(signal: SignalStop): Promise<void>;
   /** Whether the node may run code of the application while it stops. */
   hasWork(): boolean;
-  /** Once its own work has ended, the node can still make calls for as long as it `isNeeded`. */
-  stayWhile(isNeeded: () => boolean): void;
-  /** How long the node's stop waits for streams, or 0 if it has never read one. */
-  streamsMs?(): number;
-  /** How long the node's stop waits for the promises of `waitUntil`, or 0 if none is pending. */
-  promisesMs?(): number;
-};
-type Hooks = Work & { readonly announce: Announce };
+  /** Whether the node has ever read a stream, which a response may be forwarding. */
+  hasReadStream(): boolean;
+  /** Whether a promise of `waitUntil` is pending. */
+  hasPromises(): boolean;
+  /** Whether the node's stop may be the reason for this error of a call. */
+  hasRefused(error: unknown): boolean;
+}
 
-/**
- * On SIGTERM or SIGINT, calls `announce`, drains the HTTP requests, and calls `stop`. Returns a
- * function that cancels this.
- */
-export function stopOnSignals(stop: Stop, announce: Announce, work: Work): () => void {
+/** Stops the node on SIGTERM or SIGINT. Returns a function that cancels this. */
+export function stopOnSignals(node: SignalledNode): () => void {
   const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
-  return shutdown.add(stop, announce, work);
+  return shutdown.add(node);
 }
 
 /** Whether a signal has begun to stop the nodes of this process, and they have not all stopped. */
@@ -60,61 +69,108 @@ export function isExiting(): boolean {
   return shutdown?.endsProcess === true;
 }
 
+/** Whether the process is about to exit, and the error comes from the stop of its nodes. */
+export function isCutOff(error: unknown): boolean {
+  const shutdown: Shutdown | undefined = Reflect.get(globalThis, SHARED);
+  return (
+    shutdown?.endsProcess === true && [...shutdown.nodes].every((node) => node.hasRefused(error))
+  );
+}
+
 class Shutdown {
   /** The time of the first signal. */
   beganAt: number | undefined;
   endsProcess = false;
-  readonly #stops = new Map<Stop, Hooks>();
+  readonly nodes = new Set<SignalledNode>();
+  /** The nodes whose own work has ended in the stop. */
+  readonly #finished = new Set<SignalledNode>();
+  #limitMs = 0;
   readonly #requests = new HttpRequests(systemClock, openPageStreams, () => this.#haveWork());
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #isAwaitingPeers = false;
 
-  constructor() {
+  add(node: SignalledNode): () => void {
     Reflect.set(globalThis, SHARED, this);
-    // The listener must run first, to count those that the application has added with `once`.
-    for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
-  }
-
-  add(stop: Stop, announce: Announce, work: Work): () => void {
-    this.#stops.set(stop, { announce, ...work });
+    for (const signal of SIGNALS) {
+      // The listener must run first, to count those that the application has added with `once`.
+      if (!process.listeners(signal).includes(this.#listener))
+        process.prependListener(signal, this.#listener);
+    }
+    this.nodes.add(node);
     return () => {
-      this.#stops.delete(stop);
-      if (this.#stops.size === 0 && this.beganAt === undefined) this.#close();
+      this.nodes.delete(node);
+      if (this.nodes.size === 0 && this.beganAt === undefined) this.#close();
     };
   }
 
   async #run(signal: Signal): Promise<void> {
     if (this.beganAt !== undefined) return this.#exitEarly(signal, this.beganAt);
-    this.beganAt = systemClock.now();
-    const endsProcess = process.listenerCount(signal) === 1;
+    const endsProcess = process.listenerCount(signal) - signalExitListeners() <= 1;
+    const nodes = [...this.nodes].filter(({ isImplicit }) => endsProcess || !isImplicit);
+    // Step aside before the other listeners run, since some end the process only if they are alone.
+    if (nodes.length === 0) return void process.off(signal, this.#listener);
+    const beganAt = systemClock.now();
+    this.beganAt = beganAt;
     this.endsProcess = endsProcess;
-    const announced = Promise.allSettled(
-      [...this.#stops.values()].map(({ announce }) => announce()),
-    );
+    this.#limitMs = Math.max(...nodes.map(({ leaveTimeoutMs }) => leaveTimeoutMs));
+    const announced = Promise.allSettled(nodes.map((node) => node.announce()));
     if (endsProcess) await this.#awaitPeers(announced);
-    const late = await this.#requests.drain({ closesServers: endsProcess });
-    const responsesMs = this.#responsesMs();
-    const responsesEndAt = systemClock.now() + responsesMs;
-    if (responsesMs === 0) await this.#warnOfLate(late, endsProcess);
-    let isDrained = late === 0;
-    if (endsProcess && isDrained && this.#requests.hasHttp2Servers && this.#haveWork())
-      isDrained = await this.#stopAndCloseHttp2();
-    else await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(endsProcess)));
-    if (responsesMs > 0) isDrained = await this.#sendResponses(responsesEndAt);
+    const hasResponses = nodes.some(
+      (node) => node.hasPromises() || (endsProcess && node.hasReadStream()),
+    );
+    let isDrained = await this.#stop(nodes, beganAt);
+    const deadline = this.#lateDeadline();
+    if (isDrained && hasResponses) isDrained = await this.#sendResponses(deadline);
     // A server is known only from its first connection, which may have arrived during the stop.
-    if (endsProcess && isDrained) await this.#drainRequests(true);
-    if (endsProcess) await this.#exit();
+    if (endsProcess && isDrained) await this.#drainRequests(deadline);
+    if (endsProcess) {
+      await this.#awaitDownloads(deadline);
+      if (nodes.some(({ isImplicit }) => !isImplicit)) process.exit();
+    }
     this.#close();
-    await warnIfAlive(signal);
+    if (endsProcess) raise(signal);
+    else await warnIfAlive(signal);
   }
 
-  /** How long HTTP responses may continue while the nodes stop. */
-  #responsesMs(): number {
-    const limits = [...this.#stops.values()].flatMap(({ promisesMs, streamsMs }) => [
-      promisesMs?.() ?? 0,
-      this.endsProcess ? (streamsMs?.() ?? 0) : 0,
-    ]);
-    return Math.max(0, ...limits);
+  /**
+   * Drains the HTTP requests while the nodes stop. HTTP/2 servers that have stayed open for the
+   * work of the nodes close as soon as that work has ended, so that their last requests can still
+   * call other nodes. Resolves to whether all requests have finished in time.
+   */
+  async #stop(nodes: readonly SignalledNode[], beganAt: number): Promise<boolean> {
+    let phase: 'first' | 'open' | 'last' | 'over' = 'first';
+    const drained = this.#drainRequests(beganAt + this.#limitMs).then((isDrained) => {
+      const staysOpen = this.endsProcess && this.#requests.hasHttp2Servers && this.#haveWork();
+      phase = isDrained && staysOpen ? 'open' : 'over';
+      return isDrained;
+    });
+    let result = drained;
+    const needNode = (node: SignalledNode) => {
+      if (phase === 'open') this.#finished.add(node);
+      if (phase === 'open' && !this.#haveWork()) {
+        phase = 'last';
+        result = this.#drainRequests(this.#lateDeadline()).finally(() => {
+          phase = 'over';
+        });
+      }
+      return phase !== 'over';
+    };
+    const stop = (node: SignalledNode) =>
+      node.stop({
+        endsProcess: this.endsProcess,
+        elapsedMs: systemClock.now() - beganAt,
+        drained,
+        areRunning: () => phase === 'first',
+        needNode: () => needNode(node),
+      });
+    await Promise.allSettled(nodes.map(stop));
+    return result;
+  }
+
+  /** A request that has arrived during the stop gets a moment, even if the limit has passed. */
+  #lateDeadline(): number {
+    const briefMs = Math.min(FIXED.briefWaitMs, this.#limitMs);
+    return Math.max((this.beganAt ?? 0) + this.#limitMs, systemClock.now() + briefMs);
   }
 
   /**
@@ -123,49 +179,25 @@ class Shutdown {
    */
   async #sendResponses(deadline: number): Promise<boolean> {
     const count = await this.#requests.awaitUnsent(deadline);
-    if (count === 0) return true;
-    await warnOfCutOff(
-      `${httpRequests(count)} did not finish in time, and will be cut off. ${LONGER_ADVICE}`,
-    );
-    return false;
+    await this.#warnOfLate(count);
+    return count === 0;
   }
 
   #haveWork(): boolean {
-    return [...this.#stops.values()].some(({ hasWork }) => hasWork());
+    return [...this.nodes].some((node) => !this.#finished.has(node) && node.hasWork());
   }
 
-  /**
-   * Stops the nodes, and closes the HTTP/2 servers that have stayed open for their work as soon as
-   * that work has ended. The last requests of those servers can thus still call other nodes.
-   */
-  async #stopAndCloseHttp2(): Promise<boolean> {
-    let draining: Promise<boolean> | undefined;
-    let hasDrained = false;
-    const isNeeded = (hooks: Hooks) => {
-      hooks.hasWork = () => false;
-      if (this.#haveWork()) return true;
-      draining ??= this.#drainRequests(true).finally(() => {
-        hasDrained = true;
-      });
-      return !hasDrained;
-    };
-    for (const hooks of this.#stops.values()) hooks.stayWhile(() => isNeeded(hooks));
-    await Promise.allSettled([...this.#stops.keys()].map((stop) => stop(true)));
-    return draining ?? true;
-  }
-
-  async #exit(): Promise<void> {
-    await this.#warnOfLate(await this.#requests.awaitDownloads(), true);
+  async #awaitDownloads(deadline: number): Promise<void> {
+    await this.#warnOfLate(await this.#requests.awaitDownloads(deadline));
     const count = this.#requests.uncertainCount;
     if (count > 0) {
       await warnOfCutOff(
         `${httpRequests(count)} will be cut off. The stop waits only ${FIXED.briefWaitMs} ms for ` +
           'a request that may never end: one whose headers are incomplete, a gRPC call, or an ' +
           'HTTP/2 response that has begun without a length. Set `content-length` on downloads, ' +
-          'or handle the signal yourself instead of using `stopOnSignals`.',
+          'or handle the signal yourself.',
       );
     }
-    process.exit();
   }
 
   /** Ends the process on a second signal. */
@@ -203,18 +235,18 @@ class Shutdown {
   }
 
   /** Resolves to whether all requests have finished in time. */
-  async #drainRequests(endsProcess: boolean): Promise<boolean> {
-    const count = await this.#requests.drain({ closesServers: endsProcess });
-    await this.#warnOfLate(count, endsProcess);
+  async #drainRequests(deadline: number): Promise<boolean> {
+    const count = await this.#requests.drain(deadline, { closesServers: this.endsProcess });
+    await this.#warnOfLate(count);
     return count === 0;
   }
 
-  async #warnOfLate(count: number, endsProcess: boolean): Promise<void> {
+  async #warnOfLate(count: number): Promise<void> {
     if (count === 0) return;
-    const outcome = endsProcess ? 'will be cut off' : 'will find the node stopped';
+    const outcome = this.endsProcess ? 'will be cut off' : 'will find the node stopped';
     const message = this.#requests.isHurried
       ? `${httpRequests(count)} ${outcome}, because of a second signal. ${NPM_ADVICE}`
-      : `${httpRequests(count)} did not finish within ${FIXED.httpDrainMs} ms of the signal, and ${outcome}. ` +
+      : `${httpRequests(count)} did not finish within ${this.#limitMs} ms of the signal, and ${outcome}. ` +
         LONGER_ADVICE;
     await warnOfCutOff(message);
   }
@@ -224,6 +256,27 @@ class Shutdown {
     for (const signal of SIGNALS) process.off(signal, this.#listener);
     this.#requests.close();
   }
+}
+
+/**
+ * The number of listeners of the package signal-exit, which only waits to be the last listener of a
+ * signal. Its versions 3 and 4 publish these counts so that their copies recognize each other.
+ */
+function signalExitListeners(): number {
+  const emitters = [
+    Reflect.get(process, '__signal_exit_emitter__'),
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+  ];
+  return emitters.reduce((sum, emitter) => sum + (Number(emitter?.count) || 0), 0);
+}
+
+/** Ends the process by the signal, so that an interrupted program does not look successful. */
+function raise(signal: Signal): never {
+  // This runs the hooks of signal-exit.
+  process.emit(signal, signal);
+  process.kill(process.pid, signal);
+  // PID 1 of a container survives its own signal.
+  process.exit(128 + constants.signals[signal]);
 }
 
 async function warnOfCutOff(message: string): Promise<void> {

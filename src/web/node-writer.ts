@@ -45,7 +45,7 @@ export class NodeWriter {
     return this.#isDone;
   }
 
-  /** Uses `setHeader`, because `stopOnSignals` recognises a stream by reading its content type. */
+  /** Uses `setHeader`, because a stop recognises a stream by reading its content type. */
   begin(status: number, headers: Iterable<readonly [string, string | readonly string[]]>): void {
     if (this.#isDone) return;
     try {

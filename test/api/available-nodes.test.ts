@@ -103,7 +103,7 @@ describe('`availableNodes$` omits a connected node', () => {
       const announcers = new Map();
       const { sim, lists } = await watched({
         ports: ({ name }) => ({
-          stopOnSignals: (_stop, announce) => {
+          stopOnSignals: ({ announce }) => {
             announcers.set(name, announce);
             return () => {};
           },

@@ -49,7 +49,7 @@ describe('while a node stops gracefully', () => {
     const asked = outcomeOf(actorsOf('n1').group('workers').ask(4_000));
     await sim.advance(10);
     expect(await timeOf(sim, stop(sim))).toBe(510);
-    expect(await asked).toBe('node_down, maybe');
+    expect(await asked).toBe('stopped, maybe');
     expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
   });
 
@@ -130,7 +130,7 @@ describe('when a node stops, the `terminate` callback of a server', () => {
       await sleep(sim.node('n2'), 400);
       isFlushed = true;
     });
-    const asked = outcomeOf(ref.ask(4_000));
+    const asked = outcomeOf(ref.ask(9_000, { timeoutMs: 60_000 }));
     await sim.settle(stop(sim));
     expect([isFlushed, await asked]).toEqual([true, 'stopped, yes']);
     expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
@@ -161,7 +161,7 @@ describe('when a node stops, the `terminate` callback of a server', () => {
   it('is cut off with a warning if it deadlocks by awaiting `cluster.stop()` after other async work', async () => {
     const { sim, warnings } = await services();
     await spawnServer(sim, () => sleep(sim.node('n2'), 10).then(() => stop(sim)));
-    expect(await timeOf(sim, stop(sim))).toBe(2_010);
+    expect(await timeOf(sim, stop(sim))).toBe(8_010);
     expect(warnings).toEqual([expect.stringContaining('has not finished: 1)')]);
   });
 

@@ -3,8 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { CLUSTER_DEFAULTS } from '../../src/index.ts';
-import { DURABLE } from '../../src/limits/durable.ts';
+import { CLUSTER_DEFAULTS, FIXED } from '../../src/limits.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { KUBECTL } from '../support/kubernetes.ts';
 
@@ -81,7 +80,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     const deployment = asJson(rendered(), 'label', 'seen=yes').at(-1);
     const { spec } = deployment.spec.template;
     const drainMs = Number(/DRAIN_MS = ([\d_]+)/.exec(PROGRAM)?.[1]?.replace('_', ''));
-    const leavingMs = drainMs + DURABLE.handOverMs + CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS;
+    const leavingMs = drainMs + CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS + FIXED.closingMs;
     expect(spec.terminationGracePeriodSeconds * 1_000).toBeGreaterThan(leavingMs);
     expect(spec.automountServiceAccountToken).toBe(false);
     const [{ env }] = spec.containers;

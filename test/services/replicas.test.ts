@@ -102,13 +102,17 @@ describe('`stop` of a replica', () => {
   });
 });
 
-test('a node that stops before a call has ended names its service', async () => {
+test('a node that stops before a call has ended fails it as `stopped`, and names its service', async () => {
   const { eventsOn, on, outcome, sim, users } = await simulated(2);
   const warnings = eventsOn(2, 'warning');
   for (const name of ['users', 'idle']) await outcome(on(2).serve(name, { hang }));
-  users.ask('hang').catch(() => {});
+  const call = users.ask('hang', 0, { timeoutMs: 60_000 }).catch((error) => error);
   await sim.advance(100);
   await outcome(sim.node('n2').cluster.stop());
+  expect(await call).toMatchObject({
+    reason: 'stopped',
+    message: expect.stringContaining('raise `leaveTimeoutMs`'),
+  });
   expect(warnings).toMatchObject([
     { message: expect.stringContaining('services with running calls: users)') },
   ]);

@@ -73,17 +73,17 @@ describe('a stop', () => {
     expect(await outcome(stop())).toBe(3);
   });
 
-  test('gives a promise the whole limit, and a `terminate` a quarter of it afterwards', async () => {
+  test('gives a promise the whole limit, and a `terminate` one more second', async () => {
     const { cluster, on, outcome, pause, stop, warnings } = await world();
     const order: string[] = [];
     const terminate = () => {
       order.push('terminate');
-      return pause(2_000);
+      return pause(1_400);
     };
     on(2).behaviors.register('saver', { ...SERVER, terminate });
     await outcome(on(2).spawn('saver'));
     cluster.waitUntil(pause(9_500).then(() => order.push('promise')));
-    expect([await outcome(stop()), order, warnings()]).toEqual([11, ['promise', 'terminate'], []]);
+    expect([await outcome(stop()), order, warnings()]).toEqual([10, ['promise', 'terminate'], []]);
   });
 
   test('does not wait again for a late promise after a `terminate`', async () => {
@@ -94,7 +94,7 @@ describe('a stop', () => {
     expect(await outcome(stop())).toBe(10);
   });
 
-  test('moves a singleton only after the promise', async () => {
+  test('moves a singleton without waiting for the promise', async () => {
     const { cluster, node, on, outcome, pause, sim, stop } = await world();
     const join = (at: number) => {
       on(at).behaviors.register('clock', createMachine({}));
@@ -108,11 +108,9 @@ describe('a stop', () => {
     expect(home()).toBe(node);
     cluster.waitUntil(pause(9_500));
     const stopped = stop();
-    await sim.advance(9_000);
-    expect(home()).toBe(node);
-    await outcome(stopped);
     await sim.advance(1_000);
     expect(home()).toBe(sim.node('n3').cluster.getLocalNodeId());
+    expect(await outcome(stopped)).toBe(9);
   });
 
   test('refuses asks at once if the promise has just resolved', async () => {
@@ -159,8 +157,8 @@ describe('while a stop waits for a promise', () => {
 
   test('a call that it accepts may outlast the promise', async () => {
     const { node, outcome, stopped, users, warnings } = await held();
-    const call = users.ask('pause', 12_000, { node, timeoutMs: 60_000 }).then(() => 'answered');
-    expect([await outcome(call), await outcome(stopped), warnings()]).toEqual(['answered', 12, []]);
+    const call = users.ask('pause', 9_000, { node, timeoutMs: 60_000 }).then(() => 'answered');
+    expect([await outcome(call), await outcome(stopped), warnings()]).toEqual(['answered', 9, []]);
   });
 
   test('the node can make calls', async () => {

@@ -43,7 +43,7 @@ function shutdown(node = { hasWork: false }) {
     requests.close();
   });
   let drained: Promise<number> | undefined;
-  const drain = () => (drained ??= requests.drain({ closesServers: true }));
+  const drain = () => (drained ??= requests.drain(nowMs + 4_000, { closesServers: true }));
   /** Drains at this time. Resolves to 'waits', or to the number of requests that are cut off. */
   const at = (ms: number) => {
     nowMs = ms;
@@ -123,7 +123,7 @@ describe.for([
     expect([received.length - received.indexOf(0), await drain()]).toEqual([20_000_000, 0]);
   });
 
-  test('a response that is still unsent after 4 s counts as cut off', async () => {
+  test('a response that is still unsent at the deadline counts as cut off', async () => {
     const [{ at }, { request }] = [shutdown(), await connected()];
     (await request()).end(LARGE);
     expect([await at(0), await at(4_000)]).toEqual(['waits', 1]);
@@ -285,7 +285,7 @@ describe.for([
 
   test('the exit waits until the client of a download has closed its connection', async () => {
     const { requests, far } = await lingering(200_000);
-    const awaited = requests.awaitDownloads();
+    const awaited = requests.awaitDownloads(4_000);
     expect(await Promise.race([awaited, setImmediate('waits')])).toBe('waits');
     far.end();
     expect(await awaited).toBe(0);
@@ -294,7 +294,7 @@ describe.for([
   test('an idle client that has had time to receive its download does not delay the exit', async () => {
     const { requests, advance } = await lingering(100_000);
     advance(500);
-    expect(await requests.awaitDownloads()).toBe(0);
+    expect(await requests.awaitDownloads(4_000)).toBe(0);
   });
 
   test.for([
@@ -302,7 +302,7 @@ describe.for([
     [1_000, 0],
   ] as const)('if a client of %i bytes never closes, %i is reported', async ([bytes, count]) => {
     const { requests, advance } = await lingering(bytes);
-    const awaited = requests.awaitDownloads();
+    const awaited = requests.awaitDownloads(4_000);
     advance(4_000);
     expect(await awaited).toBe(count);
   });
@@ -334,7 +334,7 @@ describe.for([
     expect([await drain(), server.listening, session.closed]).toEqual([0, true, false]);
 
     node.hasWork = false;
-    const drained = requests.drain({ closesServers: true });
+    const drained = requests.drain(4_000, { closesServers: true });
     await once(session, 'goaway');
     expect([server.listening, requests.finiteCount]).toEqual([false, 1]);
     second.respond({}, { endStream: true });

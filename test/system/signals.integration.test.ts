@@ -238,7 +238,7 @@ test.for([
   ['ends the process', ''],
   ['has another listener', "process.on('SIGTERM', () => {});"],
 ])(
-  'if the signal %s, a handler in `waitUntil` outlasts the wait for requests without a warning',
+  'if the signal %s, a handler in `waitUntil` finishes during the stop without a warning',
   async ([, listener]) => {
     const source = stoppingServer(
       `${listener}
@@ -313,18 +313,14 @@ test('an HTTP/2 request can still ask after a `terminate` has used up `leaveTime
     await closed;
     result.push(await cluster.actors.service('stock').ask('count'));
     stream.respond({}, { endStream: true });`;
-  const { result } = await outcomeOf(stoppingServer(code, 'http2'));
+  const { result } = await outcomeOf(stoppingServer(code, 'http2', 'leaveTimeoutMs: 2_000'));
   expect(result).toEqual([7, 'CHARTMESH_DRAIN_TIMEOUT', 'stopped', 0]);
 });
 
-test('an HTTP/2 request that outlasts `leaveTimeoutMs` finds the node stopped, but is answered before the exit', async () => {
-  const code = `${LATE_HTTP2_REQUEST}
-    while (cluster.getStatus() !== 'stopped') await sleep(5);
-    await sleep(100);
-    result.push('answered');
-    stream.respond({}, { endStream: true });`;
-  const { result } = await outcomeOf(stoppingServer(code, 'http2'));
-  expect(result).toEqual([true, 'answered', 'stopped', 0]);
+test('an HTTP/2 request that outlasts `leaveTimeoutMs` is cut off with a warning', async () => {
+  const source = stoppingServer(LATE_HTTP2_REQUEST, 'http2', 'leaveTimeoutMs: 3_000');
+  const { result } = await outcomeOf(source);
+  expect(result).toEqual([true, 'CHARTMESH_REQUESTS_CUT_OFF', 'stopped', 0]);
 });
 
 test('an HTTP/2 download without a length that the exit cuts off is reported', async () => {

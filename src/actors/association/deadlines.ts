@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../ports.ts';
 /** The shortest time between sweeps. A sweep over thousands of asks takes a fraction of this. */
 const MIN_SWEEP_MS = 10;
 
-const DEFAULT_TIMEOUT_MS = 5_000;
+export const DEFAULT_TIMEOUT_MS = 5_000;
 
 const ASK_OPTIONS = ['timeoutMs', 'signal'];
 

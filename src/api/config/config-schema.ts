@@ -266,7 +266,7 @@ export const CONFIG_SCHEMA = {
   collectGarbage: v.optional(v.boolean('must be true or false'), false),
   secretNames: v.optional(v.array(v.string(), 'must be an array of strings'), []),
   ifRunning: v.optional(v.literal('keep', "must be 'keep'")),
-  stopOnSignals: v.optional(v.boolean('must be true or false'), false),
+  stopOnSignals: v.optional(v.boolean('must be true or false')),
   logger: v.optional(logger),
   inspect: v.optional(inspect),
   limits: v.optional(limits, {}),

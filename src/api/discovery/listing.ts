@@ -155,12 +155,12 @@ export class Listing implements StoreMembership {
     return this.#config.isGuest ? this.#guestConnectError() : this.#isolationError;
   }
 
-  /** Removes the entry, and closes the store. Waits for `leaveTimeoutMs` at most; never rejects. */
-  close(): Promise<void> {
+  /** Removes the entry, and closes the store. Waits for `limitMs` at most; never rejects. */
+  close(limitMs = this.#config.partingMs): Promise<void> {
     this.#closing ??= new Promise((resolve) => {
       this.#clock.clearTimeout(this.#timer);
       this.#running?.dials.setTargets([]);
-      const timer = this.#clock.setTimeout(resolve, this.#config.leaveTimeoutMs);
+      const timer = this.#clock.setTimeout(resolve, limitMs);
       void this.#leave().then(() => {
         this.#clock.clearTimeout(timer);
         resolve();

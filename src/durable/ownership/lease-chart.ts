@@ -34,7 +34,7 @@ export interface LeaseContext {
  * The fraction of a leaving node's time limit (`limitMs`) that it may use to hand its shards over.
  * The rest is for ending the lease.
  */
-const HANDING_SHARE = 0.8;
+export const HANDING_SHARE = 0.8;
 
 const unprovided = (name: string) => () => {
   throw new Error(`no ${name} action was provided for the lease chart`);

@@ -59,6 +59,10 @@ export class Routes {
     return [...this.#endpoints].some(([node, { kinds }]) => node !== except && kinds.has(kind));
   }
 
+  serves(node: string, kind: string): boolean {
+    return this.#endpoints.get(node)?.kinds.has(kind) === true;
+  }
+
   /** The id of the store of each node that serves the kind. */
   storesOf(kind: string): readonly string[] {
     return [...this.#endpoints.values()].flatMap(({ kinds }) => kinds.get(kind) ?? []);

@@ -2,14 +2,17 @@
 
 import type { NodeRun } from '../../actors/actors.ts';
 import { oncePerTurn } from '../../actors/association/planned.ts';
+import { halfClosingMs } from '../../actors/stop-deadlines.ts';
 import { StoresDifferError } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import { FIXED } from '../../limits.ts';
 import { pause } from '../../support/timers.ts';
 import type { StoreHealth } from '../admin/store-health.ts';
 import { StoredKind } from '../admin/stored-kind.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { shortOnceWarningsOf } from '../entity/kind/short-once.ts';
 import { mistakeWarningsOf } from '../executor/logic/definition-mistakes.ts';
+import { HANDING_SHARE } from '../ownership/lease-chart.ts';
 import { ownerMessage } from '../ownership/messages.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { announcedVersion } from '../ownership/ranks.ts';
@@ -53,6 +56,8 @@ export class StoreEntities {
    * start in one event-loop tick.
    */
   readonly #greet: () => void;
+  #attemptsStoppedAt: number | undefined;
+  #left: Promise<void> | undefined;
   #stopped: Promise<void> | null = null;
 
   constructor(home: EntityStore, opened: StoreSession, nodeRun: NodeRun, host: ServerHost) {
@@ -144,7 +149,7 @@ export class StoreEntities {
   async withdraw(kind: string): Promise<void> {
     const { clock } = this.#nodeRun.ports;
     const { routes, self } = this.#host.mesh;
-    const limitMs = this.table.handOverMs(kind);
+    const limitMs = this.table.kindOf(kind)?.handOverMs ?? DURABLE.handOverMs;
     const gracePeriodMs = limitMs * GRACE_PERIOD_SHARE;
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
@@ -188,17 +193,39 @@ export class StoreEntities {
   }
 
   stopAttempts(): void {
+    this.#attemptsStoppedAt ??= this.#nodeRun.ports.clock.now();
     for (const kind of this.table.kinds) this.table.stopAttempts(kind);
   }
 
   /**
-   * Hands all shards over to other nodes. Each kind has a time limit for that (`handOverMs`), and
-   * the longest one applies.
+   * Hands all shards over to other nodes. Running attempts get what remains of `leaveTimeoutMs`, or
+   * half of their kind's `handOverMs`. The longest time of all kinds applies. Omit the argument if
+   * the node keeps running.
    */
-  async leave(): Promise<void> {
+  leave(leaveTimeoutMs?: number): Promise<void> {
+    if (this.#left) return this.#left;
     this.stopAttempts();
     this.#parts.feeds.leave();
-    await this.ownership.leave(this.table.handOverMs(null));
+    const { node, ports } = this.#nodeRun;
+    const elapsedMs = ports.clock.now() - (this.#attemptsStoppedAt ?? 0);
+    const leftMs = Math.min(leaveTimeoutMs ?? 0, node.drain.leftMs);
+    const writesMs = halfClosingMs(leaveTimeoutMs ?? 0);
+    const defaultMs = leaveTimeoutMs === undefined ? DURABLE.handOverMs : null;
+    let [limitMs, graceMs] = [0, 0];
+    for (const name of this.table.kinds) {
+      const ownMs = this.table.kindOf(name)?.handOverMs ?? defaultMs;
+      const [kindLimitMs, kindGraceMs] =
+        ownMs === null
+          ? [leftMs / HANDING_SHARE + writesMs, leftMs]
+          : [
+              Math.max(ownMs - elapsedMs, Math.min(ownMs, writesMs)),
+              ownMs * GRACE_PERIOD_SHARE - elapsedMs,
+            ];
+      limitMs = Math.max(limitMs, kindLimitMs);
+      graceMs = Math.max(graceMs, kindGraceMs);
+    }
+    this.#left = this.ownership.leave(Math.min(limitMs, FIXED.maxTimerMs), graceMs);
+    return this.#left;
   }
 
   /** Called when the node stops, or no longer serves any kind from this store. */

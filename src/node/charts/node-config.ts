@@ -37,6 +37,11 @@ export interface NodeConfig {
   readonly waitForNodes: number;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
+  /**
+   * The longest time for the parts of a stop that other nodes wait for: the move of a singleton,
+   * and the goodbye. It is `leaveTimeoutMs` if that is set, and otherwise `FIXED.closingMs`.
+   */
+  readonly partingMs: number;
   /** Whether this is a guest, which does not listen, dials nodes on demand, and is no member. */
   readonly isGuest: boolean;
   /** Whether guests may start, stop, name and link actors of this node. */

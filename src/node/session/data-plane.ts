@@ -33,12 +33,11 @@ export interface DataPlane {
  * has cancelled the wait.
  */
 export interface DrainPhases {
-  finishAsks(limitMs: number, done: () => void): () => void;
-  /**
-   * Runs the `terminate` functions of servers, within the part of the time limit that `finishAsks`
-   * has not used.
-   */
+  finishAsks(done: () => void): () => void;
+  /** Runs the `terminate` functions of servers, and waits for the rest of the running work. */
   terminate(done: () => void): () => void;
+  /** The time that the stop has left for the goodbye. */
+  readonly goodbyeMs: number;
 }
 
 /** Which links a guest needs. */

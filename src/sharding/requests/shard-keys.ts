@@ -39,6 +39,8 @@ export interface StateCarrier<TSubscription> {
   failed(key: string, error: unknown, note?: string): void;
   /** `problem` continues a sentence whose subject is the key's machine. `note` ends it. */
   warn(key: string, code: WarningCode, problem: string, error?: unknown, note?: string): void;
+  /** Makes a stop of the node wait for the promise that an action has returned. */
+  awaitAction(promise: PromiseLike<unknown>): void;
   /** Whether this node serves the shard, and has all of its states. */
   isSettled(shard: number): boolean;
   /** Resolves once the former owners have closed their handlers of the key, or after a timeout. */

@@ -21,8 +21,6 @@ export class HttpRequests {
   readonly #closed = new Map<HttpServer, () => void>();
   /** When the wait began for each request that may be endless. */
   readonly #briefWaits = new WeakMap<object, number>();
-  /** All calls of `drain` share this time, so that a stop has one bound however often it drains. */
-  #remainingMs: number = FIXED.httpDrainMs;
 
   constructor(clock: Clock, openPageStreams: () => number, nodesHaveWork: () => boolean) {
     this.#nodesHaveWork = nodesHaveWork;
@@ -63,10 +61,12 @@ export class HttpRequests {
 
   /**
    * Waits for the running requests, as `Duration` describes. Resolves to the number of finite
-   * requests that still run when `FIXED.httpDrainMs` have been spent waiting.
+   * requests that still run at the deadline.
    */
-  async drain({ closesServers }: { readonly closesServers: boolean }): Promise<number> {
-    const deadline = this.#clock.now() + this.#remainingMs;
+  async drain(
+    deadline: number,
+    { closesServers }: { readonly closesServers: boolean },
+  ): Promise<number> {
     const after = (ms: number) => Math.min(deadline, this.#clock.now() + ms);
     if (closesServers) {
       await this.#stopListening(after(FIXED.acceptQueueMs));
@@ -79,7 +79,6 @@ export class HttpRequests {
       if (until <= this.#clock.now()) break;
       await this.#pause(until);
     }
-    this.#remainingMs = deadline - this.#clock.now();
     const count = this.finiteCount;
     const isAllSent = count === 0 && !this.#unsent.some(({ writableEnded }) => writableEnded);
     for (const [server, stopSparing] of this.#closed) {
@@ -93,12 +92,11 @@ export class HttpRequests {
 
   /**
    * Waits until the clients of HTTP/2 downloads that may be in transit have closed their
-   * connections, within the time that `drain` has left. Resolves to the number of those that have
+   * connections, or until the deadline. Resolves to the number of those that have
    * not. A client keeps acknowledging data, and after an exit that would reset the connection and
    * discard the rest.
    */
-  async awaitDownloads(): Promise<number> {
-    const deadline = this.#clock.now() + this.#remainingMs;
+  async awaitDownloads(deadline: number): Promise<number> {
     for (;;) {
       // A connection that still has a stream, such as an endless one, would never close.
       const { length } = [...this.#traffic.downloads].filter(
@@ -119,8 +117,7 @@ export class HttpRequests {
       wasSent = isSent;
       await this.#pause(deadline);
     }
-    const isSpent = this.#remainingMs <= 0 || this.isHurried;
-    return Math.max(this.#unsent.length, isSpent ? this.finiteCount : 0);
+    return this.#unsent.length;
   }
 
   get #unsent(): readonly { readonly writableEnded: boolean }[] {

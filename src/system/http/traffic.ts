@@ -4,7 +4,6 @@ import type { ServerResponse } from 'node:http';
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { Connection } from './connection.ts';
 import { type HttpServer, httpServerOf } from './undocumented.ts';
@@ -20,6 +19,7 @@ const LARGE_RESPONSE_BYTES = 65_535;
  * arrived, because a client with a pool may neither read nor close its idle connection.
  */
 const SLOWEST_BYTES_PER_MS = 250;
+const LONGEST_TRANSIT_MS = 8_000;
 
 interface RequestStart {
   readonly response: ServerResponse;
@@ -154,7 +154,7 @@ export class HttpTraffic {
   #sent(socket: Socket, bytes: number): void {
     if (bytes <= LARGE_RESPONSE_BYTES) return;
     // The buffers of the operating system hold only the end of a very large response.
-    const transitMs = Math.min(bytes / SLOWEST_BYTES_PER_MS, 2 * FIXED.httpDrainMs);
+    const transitMs = Math.min(bytes / SLOWEST_BYTES_PER_MS, LONGEST_TRANSIT_MS);
     const until = Math.max(this.downloads.get(socket) ?? 0, this.#clock.now() + transitMs);
     this.downloads.set(socket, until);
   }

@@ -1,7 +1,7 @@
 /** Turns options into machines with names, addresses and seeds. */
 import { parseConfig } from '../../api/config/config.ts';
 import { memoryStore } from '../../durable/store/memory/memory-store.ts';
-import { CLUSTER_DEFAULTS } from '../../limits.ts';
+import { CLUSTER_DEFAULTS, FIXED } from '../../limits.ts';
 import { formatAddress } from '../../membership/address.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { assertValid, OPTIONS } from '../clock/simulation-schema.ts';
@@ -87,7 +87,5 @@ export function convergenceLimitMs(config: SimulatedConfig): number {
 
 /** The longest time until all resources of a stopped node are released. */
 export function shutdownLimitMs({ leaveTimeoutMs }: SimulatedConfig): number {
-  // A stop has two phases, draining the node and notifying its peers, and each may take
-  // `leaveTimeoutMs`.
-  return 2 * (leaveTimeoutMs ?? CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS) + SLACK_MS;
+  return (leaveTimeoutMs ?? CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS) + FIXED.closingMs + SLACK_MS;
 }

@@ -602,7 +602,7 @@ describe('when a node has stopped', () => {
     // The reply shows that the ask has arrived, so that the stop cuts it off.
     await ref.snapshot();
     await there.node.cluster.stop();
-    expect(await asked).toMatchObject({ reason: 'node_down', delivered: 'maybe' });
+    expect(await asked).toMatchObject({ reason: 'stopped', delivered: 'maybe' });
     await here.node.journal.waitForDown(there.id, 2_000);
     expect(await failure(ref.ask('x'))).toMatchObject({ reason: 'node_down', delivered: 'no' });
     ref.send('a dead letter');
@@ -631,7 +631,7 @@ describe('when a node has stopped', () => {
   });
 
   test('`replyTo.signal` is aborted for the asks that it had sent to other nodes', async () => {
-    const { here, there } = await startPair();
+    const { here, there } = await startPair({ leaveTimeoutMs: 100 });
     const signals: AbortSignal[] = [];
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
       if (replyTo) signals.push(replyTo.signal);

@@ -32,12 +32,14 @@ describe('a stopping node', () => {
   });
 
   test('reports the attempt that it aborts, and names the option', async () => {
-    const { attempts, reports, create, redeploy } = await startJobs(({ takes }) => takes(3_000));
+    const { attempts, reports, create, redeploy } = await startJobs(({ takes }) => takes(8_000));
     await create('a');
     await redeploy();
     expect(attempts[0]?.signal.reason).toMatchObject({ name: 'AbortError', reason: 'hand_over' });
     expect(reports).toEqual([
-      expect.stringMatching(/^entity.troubled jobs\/a: .*Attempt 1 .* interrupted .*`handOverMs`/),
+      expect.stringMatching(
+        /^entity.troubled jobs\/a: .*Attempt 1 .* interrupted .*`leaveTimeoutMs`/,
+      ),
     ]);
     expect(attempts[1]).toMatchObject({ attempt: 2, key: attempts[0]?.key });
   });

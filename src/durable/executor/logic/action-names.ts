@@ -174,6 +174,7 @@ export class ActionNames {
       // thenable, such as a query builder, would start its query.
       if (!types.isPromise(result)) return;
       this.#warnOfPromise(host, labelOf(exec, name));
+      host.attempts.nodeStop?.awaitAction(result);
       result.then(check, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
     };
     const store = (): StoredAction | null => {

@@ -1,0 +1,121 @@
+/** What a signal does to a process that has not set `stopOnSignals`. */
+import { once } from 'node:events';
+import { expect, onTestFinished, test } from 'vitest';
+import { spawn } from '../../harness/child-process.mjs';
+import { LocalNode } from '../support/local-node.ts';
+
+/** Runs `code` after the start of a node, which has a peer unless `hasPeer` is false. */
+async function run(code: string, { hasPeer = true, config = '' } = {}) {
+  const seeds = hasPeer ? [(await LocalNode.start({ nodeName: 'peer' })).id] : [];
+  const program = `
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { createTestCluster } from 'chartmesh/testing';
+    const cluster = createTestCluster();
+    await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, seeds: ${JSON.stringify(seeds)}, logger: false, ${config} });
+    cluster.onStatusChange((status) => status === 'stopped' && console.log(status));
+    const signal = () => process.kill(process.pid, 'SIGTERM');
+    ${code}`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let output = '';
+  child.stdout.on('data', (chunk) => {
+    output += chunk;
+  });
+  const [status, signal] = await once(child, 'close');
+  return [...output.split('\n').filter(Boolean), signal ?? status];
+}
+
+test('a node with a peer stops, and then ends the process by the signal', async () => {
+  expect(await run('signal();')).toEqual(['stopped', 'SIGTERM']);
+});
+
+test.for([
+  ['has no peer', { hasPeer: false }],
+  ['has `stopOnSignals: false`', { config: 'stopOnSignals: false' }],
+] as const)('a node that %s does not listen', async ([, options]) => {
+  expect(await run('signal();', options)).toEqual(['SIGTERM']);
+});
+
+test("the application's own listener stays in charge, and is the only one", async () => {
+  const code = `process.on('SIGTERM', async () => {
+      console.log(process.listenerCount('SIGTERM'));
+      await sleep(500);
+      console.log(cluster.ready().isReady);
+      process.exit(7);
+    });
+    signal();`;
+  expect(await run(code)).toEqual(['1', 'true', 7]);
+});
+
+test('with a listener of signal-exit, the node stops first, and then the hooks run', async () => {
+  const code = `globalThis[Symbol.for('signal-exit emitter')] = { count: 1 };
+    process.on('SIGTERM', function last() {
+      if (process.listenerCount('SIGTERM') > 1) return;
+      process.off('SIGTERM', last);
+      console.log('hook');
+      signal();
+    });
+    signal();`;
+  expect(await run(code)).toEqual(['stopped', 'hook', 'SIGTERM']);
+});
+
+test.for([
+  ['a service', "rows.ask('add')"],
+  ['rooms that only this node serves', "lots.create('lot-' + row).then(() => sleep(1))"],
+])(
+  'a call of %s stays pending instead of being refused, so a loop skips nothing',
+  async ([, call]) => {
+    const code = `const { rooms } = await import('chartmesh/rooms');
+    const { createMachine } = await import('xstate');
+    const lots = rooms(cluster, { name: 'lots', machine: createMachine({}) });
+    await lots.list();
+    await cluster.actors.serve('rows', { add: () => sleep(1) });
+    const rows = cluster.actors.service('rows');
+    signal();
+    for (let row = 0; row < 10_000; row += 1) await ${call}.catch(() => console.log('skipped'));`;
+    expect(await run(code)).toEqual(['stopped', 'SIGTERM']);
+  },
+);
+
+test('an HTTP request and a call share the limit, and `ready` holds for that request', async () => {
+  const code = `const { createServer } = await import('node:http');
+    await cluster.actors.serve('rows', { hang: () => new Promise(() => {}) });
+    process.on('warning', ({ message }) => /HTTP/.test(message) && console.log(message.slice(0, 44)));
+    const server = createServer(async () => {
+      cluster.actors.service('rows').ask('hang').catch(() => {});
+      signal();
+      while (!cluster.actor.getSnapshot().matches('stopping')) await sleep(5);
+      console.log(server.listening || cluster.ready().isReady);
+    }).listen(0, '127.0.0.1', () => fetch('http://127.0.0.1:' + server.address().port));`;
+  const lines = await run(code, { config: 'leaveTimeoutMs: 1_500' });
+  expect(lines.toSorted()).toEqual([
+    '1 HTTP request did not finish within 1500 ms',
+    'SIGTERM',
+    'stopped',
+    'true',
+  ]);
+});
+
+test.for([
+  ['', 'new Error("killed")', 'no failure'],
+  ['atMostOnce: true', 'Object.assign(new Error(), { retryable: false })', 'failed'],
+])(
+  'an attempt with {%s} that throws %s after the signal ends with %s',
+  async ([options, error, outcome]) => {
+    const code = `const { defineKind, entities, memoryStore } = await import('chartmesh/durable');
+    const { step } = await import('chartmesh/machine');
+    const { setup } = await import('xstate');
+    const convert = step(async () => {
+      console.log('attempt');
+      signal();
+      await sleep(200);
+      throw ${error};
+    }, { ${options || 'retries: 0'} });
+    const machine = setup({ actors: { convert }, actions: { fail: () => console.log('failed') } })
+      .createMachine({ invoke: { id: 'convert', src: 'convert', onError: { actions: 'fail' } } });
+    cluster.waitUntil(sleep(1_500));
+    await entities(cluster, defineKind({ name: 'videos', machine }), { store: memoryStore() }).create('v');`;
+    const failures = outcome === 'failed' ? ['failed'] : [];
+    expect(await run(code)).toEqual(['attempt', ...failures, 'stopped', 'SIGTERM']);
+  },
+);

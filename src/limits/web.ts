@@ -136,6 +136,6 @@ export const WEB = {
   firstEventMs: 1_000,
   /** `toNode` closes the socket of a client that reads nothing for this long. */
   stalledMs: 30_000,
-  /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */
+  /** Chunk size of `toNode`. A slow reader must take at least one chunk within `stalledMs`. */
   writeBytes: 65_536,
 } as const;

@@ -6,6 +6,7 @@ import { InvalidArgumentError } from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { sourceOf } from '../services/item-source.ts';
+import { ServiceStream } from '../services/service-stream.ts';
 import { systemClock } from '../system/clock.ts';
 import { EventFrames } from './event-frames.ts';
 import { type FrameSink, responseOf } from './exchange.ts';
@@ -15,7 +16,8 @@ import { NodeWriter } from './node-writer.ts';
 export interface EventOptions {
   /**
    * Receives the error of a stream that fails after its response has begun. The client receives
-   * only the event `failed`. Default: the process warning `CHARTMESH_WEB_FAILED`.
+   * the event `failed`, which quotes only a `ServiceError`. Default: the process warning
+   * `CHARTMESH_WEB_FAILED`.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -52,7 +54,9 @@ export async function sendEvents(
   const hasBody = res.req.method !== 'HEAD' && !writer.isDone;
   const done = writer.done.then(() => frames.cancel());
   if (hasBody) await frames.start(!res.headersSent);
-  if (!res.headersSent) writer.begin(res.statusCode, missingHeaders(res));
+  // Koa presets 404 for every request, and no client reads the events of such a response.
+  const status = res.statusCode === 404 ? 200 : res.statusCode;
+  if (!res.headersSent) writer.begin(status, missingHeaders(res));
   const sink: FrameSink = {
     write(text) {
       const isReady = !res.writableEnded && writer.write(text);
@@ -73,7 +77,8 @@ export async function sendEvents(
 
 /**
  * Like `sendEvents`, but resolves to a `Response`, which a handler of Fastify, Hono
- * or Next.js can return. It cannot see the request, so it also reads the stream for HEAD. If
+ * or Next.js can return. It cannot see the request, so it also reads the stream for HEAD, which
+ * Fastify then fails with 500: give that route `exposeHeadRoute: false`. If
  * nobody reads the body for 30 s, it ends the stream.
  *
  * @throws InvalidArgumentError
@@ -98,7 +103,9 @@ function framesOf(items: unknown, options: unknown): EventFrames {
   const report = async (error: unknown) => onError(error);
   const guarded = (error: unknown) =>
     report(error).catch((own) => warn(new AggregateError([error, own], 'onError has thrown')));
-  return new EventFrames(sourceOf(items), guarded, systemClock);
+  const frames = new EventFrames(sourceOf(items), guarded, systemClock);
+  frames.isCall = items instanceof ServiceStream;
+  return frames;
 }
 
 const warn = (error: unknown) => warnOfFailure('An event stream failed', error);

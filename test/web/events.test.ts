@@ -9,12 +9,13 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import Fastify from 'fastify';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ClusterNotStartedError } from '../../src/index.ts';
+import { ClusterNotStartedError, ServiceError } from '../../src/index.ts';
 import { type EventOptions, eventResponse, sendEvents, toNode } from '../../src/web/index.ts';
+import { LocalNode } from '../support/local-node.ts';
 import { serve } from './to-node.fixtures.ts';
 
 const END = 'event: end\ndata: [DONE]\n\n';
-const FAILED = 'event: failed\ndata:\n\n';
+const FAILED = 'event: failed\ndata: {"type":"error","errorText":"The stream has failed.","delivered":"yes"}\n\n';
 const FAULT = new Error('the model has failed');
 
 async function* itemsOf(...items: unknown[]) {
@@ -81,6 +82,30 @@ describe.each(Object.entries(WAYS))('%s', (_, start) => {
     },
   );
 
+  test('passes on the code and the message of a `ServiceError`', async () => {
+    async function* refused() {
+      yield 1;
+      throw new ServiceError(402, 'no credit\nleft', { secret: 1 });
+    }
+    expect(await (await fetch(await start(refused(), { onError() {} }))).text()).toBe(
+      'data: 1\n\nevent: failed\ndata: {"type":"error","errorText":"no credit\\nleft","code":402,"delivered":"yes"}\n\n',
+    );
+  });
+
+  test('lets other work run while its source does no I/O', async () => {
+    let hasRun = false;
+    async function* rows() {
+      yield 'first';
+      setImmediate(() => {
+        hasRun = true;
+      });
+      for (let row = 0; row < 100 && !hasRun; row += 1)
+        yield Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
+      yield hasRun;
+    }
+    expect(await (await fetch(await start(rows()))).text()).toContain(`data: true\n\n${END}`);
+  });
+
   test('ends a silent source when the client leaves, and reports nothing', async () => {
     const [items, onError] = [silent(), vi.fn()];
     items.write(1);
@@ -100,6 +125,20 @@ describe.each(Object.entries(WAYS))('%s', (_, start) => {
     expect(count).toBeLessThan(1_000);
     expect(await text(response)).toHaveLength(1_000 * 40_010 + END.length);
   });
+});
+
+test('the preset status 404 of Koa becomes 200', async () => {
+  const url = await serve((_, res) => sendEvents(Object.assign(res, { statusCode: 404 }), itemsOf()));
+  expect((await fetch(url)).status).toBe(200);
+});
+
+test("the event `failed` has `delivered: 'no'` if no replica has got the call", async () => {
+  const { cluster } = await LocalNode.start({ nodeName: 'gateway' });
+  const url = await serve((_, res) => {
+    res.flushHeaders();
+    return sendEvents(res, cluster.actors.service('chat').stream('answer'), { onError() {} });
+  });
+  expect(await (await fetch(url)).text()).toBe(FAILED.replace('yes', 'no'));
 });
 
 test('a generator keeps the async context of its request, also after it has waited for the client', async () => {
@@ -175,7 +214,7 @@ describe('sendEvents', () => {
     const url = await serve((_, res) =>
       sendEvents(res.writeHead(200), itemsOf(FAULT), { onError }),
     );
-    expect([await (await fetch(url)).text(), onError.mock.calls]).toEqual([FAILED, [[FAULT]]]);
+    expect([await (await fetch(url)).text(), onError.mock.calls]).toEqual([FAILED.replace('yes', 'maybe'), [[FAULT]]]);
   });
 
   test('answers HEAD with the headers, and ends the source without reading it', async () => {

@@ -49,7 +49,7 @@ test('if the replica is killed, the events end with `failed`, and a download bre
   const answer = await fetch(`${url}/answer?q=${LONG_PROMPT}`);
   const download = await fetch(`${url}/download?q=report`);
   ai.child.kill('SIGKILL');
-  expect(await answer.text()).toMatch(/^(data: "a"\n\n)+event: failed\ndata:\n\n$/);
+  expect(await answer.text()).toMatch(/^(data: "a"\n\n)+event: failed\ndata: \{"type":"error".*\n\n$/);
   await expect(download.text()).rejects.toThrow('terminated');
 });
 
@@ -59,7 +59,7 @@ test('a stream that outlasts `leaveTimeoutMs` fails, and the stopping replica wa
   const { url } = await guide.startGateway();
   const answer = await fetch(`${url}/answer?q=${LONG_PROMPT}`);
   ai.child.kill('SIGTERM');
-  expect(await answer.text()).toMatch(/event: failed\ndata:\n\n$/);
+  expect(await answer.text()).toMatch(/event: failed\ndata: \{"type":"error".*\n\n$/);
   expect([await ai.exit(), ai.stderr]).toEqual([0, expect.stringContaining('DRAIN_TIMEOUT')]);
 });
 

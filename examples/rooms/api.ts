@@ -19,7 +19,7 @@ await Cluster.start({
 });
 
 // Call this late: it takes over live rooms, which a later error at startup would lose.
-export const tables = rooms(Cluster, { name: 'tables', machine, ifThrows: 'keep' });
+export const tables = rooms(Cluster, { name: 'tables', machine });
 
 export const api = web({
   caller({ headers }) {

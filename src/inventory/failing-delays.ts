@@ -1,4 +1,4 @@
-/** The rooms of this node that `ifThrows: 'keep'` keeps alive while one of their delays throws. */
+/** The rooms of this node that stay alive while one of their delays throws. */
 import type { AnyActorRef } from 'xstate';
 
 export interface FailingDelay {

@@ -37,7 +37,7 @@ export const ROOMS = {
    * whole context, so these checks add little.
    */
   updatesPerSizeCheck: 32,
-  /** With `ifThrows: 'keep'`, a delay whose transition has thrown fires again after this time. */
+  /** A delay whose transition has thrown fires again after this time. */
   retryDelayMs: 10_000,
   /**
    * The most retries of such a delay, which take one hour. A room that no deploy has repaired by

@@ -18,10 +18,6 @@ export type Verdict =
   | { readonly isKept: false; readonly note: string };
 
 const ENDS: Verdict = { isKept: false, note: '' };
-const NEEDS_OPTION: Verdict = {
-  isKept: false,
-  note: ". To keep such a room, pass `ifThrows: 'keep'` to rooms()",
-};
 const GIVES_UP: Verdict = { isKept: false, note: '. That delay had failed for an hour' };
 const DROPS: Verdict = { isKept: true, problem: 'keeps its state, but has dropped a departure' };
 const RETRIES = `keeps its state, and retries a delay every ${ROOMS.retryDelayMs / 1_000} s for up to an hour`;
@@ -58,14 +54,14 @@ export class RefusedDelays {
    * a retry of the delay if there is to be one.
    */
   judge(actor: AnyActorRef, event: EventObject): Verdict {
-    if (this.isDeparture(event.type)) return this.#keeps ? DROPS : NEEDS_OPTION;
+    if (this.isDeparture(event.type)) return this.#keeps ? DROPS : ENDS;
     const delay = this.#delayOf(actor, event);
     // Only two kinds of delay are safe to retry: an `after`, which is cancelled when its state is
     // left, and the delay of `trackPresence`, which only compares deadlines. The retry of any other
     // delayed event could arrive after the machine has moved on, for example to the next round of a
     // game.
     if (!delay || !(isAfter(delay.id) || delay.id === PRESENCE_DELAY)) return ENDS;
-    if (!this.#keeps) return NEEDS_OPTION;
+    if (!this.#keeps) return ENDS;
     const { failures = 0 } = delay;
     if (failures >= ROOMS.maxDelayRetries) return GIVES_UP;
     this.#movable.repeatDelay({ ...delay, failures: failures + 1 }, ROOMS.retryDelayMs);

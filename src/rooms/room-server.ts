@@ -61,7 +61,7 @@ export class RoomServer implements RoomHost, Adopter {
       freeBytes: ROOM_PATCHES.memoryBytes,
     };
     this.checks = new RoomChecks(node);
-    this.ifThrows = kind.ifThrows ?? 'end';
+    this.ifThrows = kind.ifThrows ?? 'keep';
     this.#kind = kind;
     const forgetAfterMs = kind.forgetAfterMs ?? ROOMS.forgetAfterMs;
     const sweepMs = Math.min(Math.max(forgetAfterMs / 4, ROOMS.minSweepMs), ROOMS.maxSweepMs);

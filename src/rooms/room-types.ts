@@ -70,7 +70,8 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
   /**
    * What happens if a guard or an `assign` throws on an `after` or on `viewer.left`. `'end'`
    * deletes the room, which frees its key. `'keep'` refuses the transition: none of its actions
-   * run, the room stays as it was, and the node warns with `CHARTMESH_ROOM_THREW`. Default `'end'`.
+   * run, the room stays as it was, and the node warns with `CHARTMESH_ROOM_THREW`. Default
+   * `'keep'`.
    *
    * A refused `after` fires again every ten seconds until its state is left, also after a move, so
    * the room continues once a fix is deployed. After an hour of failures, the room ends. If the

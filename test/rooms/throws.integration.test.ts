@@ -126,13 +126,15 @@ test.each([
   ]);
 });
 
-test.each([
-  ['is omitted', { machine: quiz(bug).machine }],
-  ["is 'end'", quiz(bug, 'end')],
-])('if ifThrows %s, the room ends, and the warning names the option', async (_, kind) => {
-  const { stateAfter, warnings } = await created(kind);
+test('without `ifThrows`, a room survives an `after` that throws', async () => {
+  const { stateAfter } = await created({ machine: quiz(bug).machine });
+  expect(await stateAfter(21_000)).toBe('open 0');
+});
+
+test("with ifThrows: 'end', the room ends with a warning", async () => {
+  const { stateAfter, warnings } = await created(quiz(bug, 'end'));
   expect(await stateAfter(21_000)).toBe('gone');
-  expect(warnings).toEqual([expect.stringMatching(`STATE_LOST.*${HERE}.*ifThrows: 'keep'`)]);
+  expect(warnings).toEqual([expect.stringMatching(`STATE_LOST.*${HERE}`)]);
 });
 
 describe('a `viewer.left` event of `trackPresence` whose transition throws', () => {
@@ -194,10 +196,10 @@ describe('a `viewer.left` event of `trackPresence` whose transition throws', () 
     expect(await context()).toBeUndefined();
   });
 
-  test('ends the room by default', async () => {
-    const { context, warnings } = await deserted(table({}));
+  test("ends the room with ifThrows: 'end'", async () => {
+    const { context, warnings } = await deserted(table({}, 'end'));
     expect(await context()).toBeUndefined();
-    expect(warnings).toEqual([expect.stringMatching(/STATE_LOST.*no seat.*ifThrows: 'keep'/)]);
+    expect(warnings).toEqual([expect.stringMatching(/STATE_LOST.*no seat/)]);
   });
 });
 

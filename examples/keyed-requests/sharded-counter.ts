@@ -40,7 +40,7 @@ const handler = actorHandler(() => {
     sum += by;
     return { sum };
   };
-});
+}, { cacheSize: 10_000 });
 // No shards are named: it owns its part among the nodes that are connected right now.
 const node = new Node({ transport, numShards, handler });
 const ran = node.run();

@@ -44,7 +44,7 @@ const deposit = message<{ readonly amount: number }, string>('deposit');
 const balance = message<undefined, string>('balance');
 
 const transport = memoryTransport();
-const handler = actorHandler(() => tenant);
+const handler = actorHandler(() => tenant, { cacheSize: 10_000 });
 const { stop } = await createTestCluster(transport, 5, 256, 'seed', handler);
 const client = new Client({
   ...{ transport, numShards: 256, seed: 'seed' },

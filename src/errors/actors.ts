@@ -92,15 +92,19 @@ export class NotSerializableError extends ClusterError {
   }
 }
 
-/** `queue`: the send queue to the node is full. `asks`: too many asks to the node are pending. */
-export type OverloadedReason = 'queue' | 'asks';
+/**
+ * `queue`: the send queue to the node is full. `asks`: too many asks to the node are pending.
+ * `mailbox`: the actor has not kept up with the messages that were sent to it.
+ */
+export type OverloadedReason = 'queue' | 'asks' | 'mailbox';
 
 const OVERLOADED_ADVICE: Advice<OverloadedReason> = {
   hints: {
     queue: 'Send fewer messages, or wait until `busy$` reports that the node has caught up.',
     asks: 'Use shorter timeouts, make fewer concurrent asks, or raise `limits.maxPendingAsks`.',
+    mailbox: 'Send again later, find out why the actor is slow or stuck, or use `ask`.',
   },
-  retryable: ['queue', 'asks'],
+  retryable: ['queue', 'asks', 'mailbox'],
 };
 
 /** Too many messages or asks are queued for a node. Nothing was sent. */
@@ -110,8 +114,9 @@ export class OverloadedError extends ReasonError<OverloadedReason> {
   readonly delivered = 'no';
 
   constructor(nodeId: string, reason: OverloadedReason = 'queue') {
-    const what = reason === 'queue' ? 'Too many messages wait for' : 'Too many asks wait for';
-    super(`${what} ${nodeId}`, reason, OVERLOADED_ADVICE);
+    const what = reason === 'asks' ? 'asks' : 'messages';
+    const where = reason === 'mailbox' ? 'an actor on ' : '';
+    super(`Too many ${what} wait for ${where}${nodeId}`, reason, OVERLOADED_ADVICE);
     this.nodeId = nodeId;
   }
 }

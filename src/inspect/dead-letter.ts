@@ -17,7 +17,7 @@ export type DeadLetterReason =
   | 'no_actor'
   /** The actor ended before it handled the message. */
   | 'stopped'
-  /** The actor's mailbox has reached `limits.maxMailbox`. */
+  /** The actor's mailbox is full. See `limits.maxMailbox`. */
   | 'mailbox_full'
   /** A machine takes events only: objects with a `type`. */
   | 'not_an_event'

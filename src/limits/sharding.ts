@@ -28,6 +28,13 @@ export const SHARDING = {
    * refused immediately.
    */
   maxWaitingRequests: 10_000,
+  /** While this many messages wait for a handler, `notify` throws on the nodes that send them. */
+  backedUpNotifies: 50_000,
+  /**
+   * The maximum number of waiting messages of `notify`, which is more than a full send queue holds.
+   * Their sender learns of a refusal only later, so a burst that it has accepted must fit.
+   */
+  maxWaitingNotifies: 1_000_000,
   /**
    * The maximum total payload of queued requests. Without this limit, 10,000 requests of the
    * maximum size would take 40 GB.

@@ -1,6 +1,5 @@
 /** The options `concurrency` and `maxWaitMs` of `actors.serve`. */
 
-import { checkOptions } from '../actors/arguments.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
@@ -28,6 +27,12 @@ export interface ReplicaOptions<TMethod extends string = string> {
    * method, and does not limit the methods that it omits.
    */
   readonly maxWaitMs?: number | { readonly [K in TMethod]?: number | undefined } | undefined;
+  /**
+   * What to do if this node already serves this name, for example after a hot reload. With
+   * 'replace', new and waiting calls get the new methods. 'keep' ignores the new methods and
+   * options. By default, that is an error, because two modules may have chosen one name.
+   */
+  readonly ifServed?: 'keep' | 'replace' | undefined;
 }
 
 /** A call needs one of these slots from before its start until its promise has settled. */
@@ -69,7 +74,6 @@ export function checkedSlots(
   options: ReplicaOptions,
   methods: readonly string[],
 ): ReadonlyMap<string, Slots> {
-  checkOptions('serve', options, ['concurrency', 'maxWaitMs']);
   const { concurrency = {} } = options;
   if (!isPlain(concurrency)) {
     const shared = slotsOf(concurrency, 'concurrency', ', or an object with one for each method');

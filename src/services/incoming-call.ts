@@ -13,7 +13,7 @@ import { FailureSecrets } from '../redaction/failure-secrets.ts';
 import { isSecretName, secretsIn } from '../redaction/redaction.ts';
 import { callArgument } from './call-argument.ts';
 import { isErrorOfThrow } from './call-errors.ts';
-import { discardAll } from './item-source.ts';
+import { discardAll } from '../actors/association/unsent-streams.ts';
 import type { LoadReports } from './load-reports.ts';
 import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
 import { type CallRequest, isEndless, LIMITED_WAIT, writeError, writeResult } from './protocol.ts';

@@ -1,16 +1,12 @@
 /** Reads and closes the kinds of stream that a method may return. */
-import type { Readable } from 'node:stream';
 import { types } from 'node:util';
 import { isBytes, isStream } from '../codec/realm.ts';
-import { fieldsOf, isPlain } from '../fields.ts';
+import { isReadable, isWebStream } from '../actors/association/unsent-streams.ts';
 
 /**
  * A Readable of bytes joins all that it has buffered into one chunk, which may exceed a message.
  */
 const MAX_CHUNK_BYTES = 131_072;
-
-/** How many values of an unsent reply are searched for streams, since it may be large or cyclic. */
-const MAX_DISCARDED = 200;
 
 export interface ItemSource {
   next(): IteratorResult<unknown> | PromiseLike<IteratorResult<unknown>>;
@@ -44,7 +40,7 @@ export function sourceOf(result: unknown): ItemSource {
   // An error without a listener would end the process, and the iterator listens only while it runs.
   result.on('error', ignore);
   const close = () => void result.destroy();
-  if (result.readableObjectMode !== false) return splittable({ next, close });
+  if (result.readableObjectMode !== false) return recordsOf({ next, close });
   let rest: unknown;
   const split = async (): Promise<IteratorResult<unknown>> => {
     const whole = rest === undefined ? await iterator.next() : { value: rest };
@@ -56,6 +52,33 @@ export function sourceOf(result: unknown): ItemSource {
     return rest === undefined ? whole : { value: (value as Buffer).subarray(0, MAX_CHUNK_BYTES) };
   };
   return splittable({ next: split, close });
+}
+
+/**
+ * The items of a Readable in object mode are records, which must stay whole. The exception is
+ * `Readable.from(buffer)`, whose only item is split.
+ */
+function recordsOf({ next, close }: ItemSource): ItemSource {
+  let count = 0;
+  let replaced: ItemSource['next'] | undefined;
+  const pieces = splittable({ next: () => ({ done: true, value: undefined }), close });
+  const split = (item: unknown) => {
+    if (replaced === pieces.next) return pieces.split?.(item) === true;
+    if (count > 1 || !isBytes(item)) return false;
+    replaced = async () => {
+      // If another record follows, this one is returned again, and then refused.
+      if (!(await next()).done) return { value: item };
+      pieces.split?.(item);
+      replaced = pieces.next;
+      return pieces.next();
+    };
+    return true;
+  };
+  const counted = () => {
+    count += 1;
+    return (replaced ?? next)();
+  };
+  return { next: counted, close, split };
 }
 
 /** A piece that is still too large is split again, because the limit of a message may be low. */
@@ -86,40 +109,6 @@ function isByteStream(stream: ReadableStream<unknown>): boolean {
   } catch {
     return false;
   }
-}
-
-/** Closes a result that nobody will read, so that it frees its file or its connection. */
-export function discard(result: unknown): void {
-  const close = async () => sourceOf(result).close();
-  if (isStream(result)) close().catch(ignore);
-}
-
-/** Closes a value that is not sent, or the streams inside it, as in `{ files: [{ body }] }`. */
-export function discardAll(unsent: unknown): void {
-  const parts = [unsent];
-  for (const part of parts) {
-    try {
-      discard(part);
-      const room = MAX_DISCARDED - parts.length;
-      if (room <= 0) continue;
-      if (Array.isArray(part)) parts.push(...part.slice(0, room));
-      if (!isPlain(part)) continue;
-      for (const name of Object.keys(part).slice(0, room))
-        parts.push(Object.getOwnPropertyDescriptor(part, name)?.value);
-    } catch {
-      // A revoked proxy cannot be examined.
-    }
-  }
-}
-
-function isWebStream(stream: object): stream is ReadableStream<unknown> {
-  return typeof fieldsOf(stream).getReader === 'function';
-}
-
-/** Uses duck typing, because many libraries bring their own copy of `Readable`. */
-function isReadable(stream: object): stream is Readable {
-  const { destroy, on } = fieldsOf(stream);
-  return typeof destroy === 'function' && typeof on === 'function';
 }
 
 function ignore(): void {}

@@ -62,6 +62,12 @@ export async function serve(
 ): Promise<ServiceReplica> {
   checkServiceName('service', name);
   const methods = checkedMethods(name, given);
+  checkOptions('serve', options, ['concurrency', 'maxWaitMs', 'ifServed']);
+  const { ifServed } = options;
+  if (ifServed !== undefined && ifServed !== 'keep' && ifServed !== 'replace') {
+    const text = `ifServed must be 'keep' or 'replace', got ${preview(ifServed)}`;
+    throw new InvalidArgumentError(text, 'ifServed');
+  }
   const slots = checkedSlots(options, [...methods.keys()]);
   const waits = checkedWaits(options, [...slots.keys()]);
   await actors.whenStarted();
@@ -74,6 +80,15 @@ export async function serve(
   }
   // A reload keeps the actor, so that calls in transit reach it and its keys stay with it.
   const present = node.replicas.get(name);
+  if (present && ifServed === undefined) {
+    throw new InvalidArgumentError(
+      `this node already serves ${preview(name)}: choose another name, or stop that replica first. For hot reload, pass { ifServed: 'replace' }`,
+    );
+  }
+  if (present instanceof ReplicaActor && ifServed === 'keep') {
+    await announced(node);
+    return new ServiceReplica(present);
+  }
   if (!present && node.table.isFull(node.limits.maxActors)) {
     throw new ActorLimitError(node.self.id, 'maxActors');
   }

@@ -8,7 +8,8 @@ import { isStream, isThenable } from '../codec/realm.ts';
 import { NotSerializableError } from '../errors/actors.ts';
 import { fieldsOf } from '../fields.ts';
 import { SERVICES } from '../limits/services.ts';
-import { discard, discardAll, type ItemSource, sourceOf } from './item-source.ts';
+import { discard, discardAll } from '../actors/association/unsent-streams.ts';
+import { type ItemSource, sourceOf } from './item-source.ts';
 import { isExpiring } from './overload.ts';
 import { STREAM_END, type StreamRequest, withItemName } from './protocol.ts';
 

@@ -24,7 +24,7 @@ export const DATA = {
 export interface DataSink {
   /** True when nothing more may be delivered. `readData` then drops the rest of the record. */
   readonly isClosed: boolean;
-  sent(target: number, payload: unknown): void;
+  sent(target: number, payload: unknown, bytes: number): void;
   asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void;
   replied(ask: number, payload: unknown): void;
   failed(ask: number, payload: unknown): void;
@@ -81,7 +81,9 @@ function readMessage(reader: Reader, sink: DataSink): void {
   switch (code) {
     case DATA.send: {
       const target = reader.number();
-      return sink.sent(target, reader.value());
+      const unread = reader.unreadBytes();
+      const payload = reader.value();
+      return sink.sent(target, payload, unread - reader.unreadBytes());
     }
     case DATA.ask: {
       const target = reader.number();

@@ -4,6 +4,7 @@ import type { LocalActor } from '../../src/actors/association/actor-table.ts';
 import { ActorTable } from '../../src/actors/association/actor-table.ts';
 import { DeadLetters } from '../../src/actors/association/dead-letters.ts';
 import { Deadlines } from '../../src/actors/association/deadlines.ts';
+import { Mailboxes } from '../../src/actors/association/mailboxes.ts';
 import { Rounds } from '../../src/actors/association/pending-asks.ts';
 import { RetryQueue } from '../../src/actors/association/retry-queue.ts';
 import type { PartHost } from '../../src/actors/association/system.ts';
@@ -27,7 +28,7 @@ export const foreign = { toParts: () => null, fromParts: () => undefined };
 
 export function partHost(clock: Clock, limits: Partial<Limits> = {}): PartHost {
   const counters = createCounters();
-  return {
+  const host = {
     self,
     ports: { clock, counters, random: seededRandom(1) },
     limits: { ...LIMITS, ...limits },
@@ -39,4 +40,5 @@ export function partHost(clock: Clock, limits: Partial<Limits> = {}): PartHost {
     deadLetters: new DeadLetters({ nodeId: self.id, uid: self.uid }, counters, () => {}),
     requestResync: () => {},
   };
+  return { ...host, mailboxes: new Mailboxes({ ...host, host: { warn() {} } }) };
 }

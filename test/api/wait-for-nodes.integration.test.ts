@@ -68,7 +68,7 @@ describe('a node that has fewer peers than `waitForNodes` requires', () => {
     const transport = meshTransport(cluster);
     const calls = Promise.allSettled([
       rooms(cluster, { name: 'chats', machine: machine('room') }).create('lobby'),
-      cluster.actors.singleton('leader'),
+      cluster.actors.singleton('leader', { handOver: false }),
       new Node({ transport, numShards: 4, handler: ({ data }) => data, clock }).run(),
     ]);
     await sim.advance(1_000);

@@ -184,7 +184,7 @@ const WITHOUT_CONTEXT: Record<string, Place> = {
   'the start of a singleton': (w) =>
     w.asEach((name) => {
       w.there.actors.behaviors.register(name, createMachine({ entry: w.see }));
-      return void w.there.actors.singleton(name);
+      return void w.there.actors.singleton(name, { handOver: false });
     }),
   'a subscriber of an actor': async (w) => {
     const refs = await Promise.all(CALLERS.map(() => spawn(w, counter)));

@@ -113,7 +113,7 @@ describe('`concurrency`', () => {
         counts.running -= 1;
         return version;
       };
-      return world.on(2).serve('users', { get }, { concurrency: 2 });
+      return world.on(2).serve('users', { get }, { concurrency: 2, ifServed: 'replace' });
     };
     await world.outcome(serve('old'));
     void world.pause(40).then(() => serve('new'));

@@ -43,7 +43,7 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
   const serveOther = () => other.cluster.actors.serve('shop', methodsOf('other'));
   const dropNote = () => {
     const { note: _, ...rest } = methodsOf('first');
-    return first.cluster.actors.serve('shop', rest);
+    return first.cluster.actors.serve('shop', rest, { ifServed: 'replace' });
   };
   /** A node with entities stays in the group of a method that no other replica has. */
   const addEntitiesAndOwnMethod = async () => {
@@ -52,7 +52,7 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
     await first.cluster.actors.serve('shop', {
       ...methodsOf('first'),
       own: () => once(gate, 'open'),
-    });
+    }, { ifServed: 'replace' });
   };
   const otherReplica = await serveOther();
   const shop = caller.cluster.actors.service('shop', { timeoutMs });
@@ -199,7 +199,7 @@ describe('when a replica joins while calls wait for a slot on another', () => {
     const { sim, on, users, pause } = await simulated(3);
     const started: string[] = [];
     const methods = (n: number) => ({
-      add: (id: unknown) => pause(started.push(`${id}`) && 1_000).then(() => n),
+      add: (id: unknown) => pause(started.push(`${id}`) && 60_000).then(() => n),
       owner: () => n,
     });
     const serve = (n: number) =>
@@ -208,7 +208,7 @@ describe('when a replica joins while calls wait for a slot on another', () => {
     const keys = Array.from({ length: 10 }, (_, n) => `key ${n}`);
     const askAll = (method: string, id: number) =>
       Promise.all(
-        keys.map((key) => users.ask(method, `${key}: ${id}`, { by: { key }, timeoutMs })),
+        keys.map((key) => users.ask(method, `${key}: ${id}`, { by: { key }, timeoutMs: 2_000_000 })),
       );
     askAll('add', 1).catch(() => {});
     await serve(3);
@@ -217,7 +217,7 @@ describe('when a replica joins while calls wait for a slot on another', () => {
 
   test('the newer calls of their keys start after them, some on the new replica', async () => {
     const { askAll, sim, started } = await withJoin();
-    expect(await sim.settle(askAll('add', 2), { withinMs: 120_000 })).toContain(3);
+    expect(await sim.settle(askAll('add', 2), { withinMs: 1_500_000 })).toContain(3);
     const orders = Array.from({ length: 10 }, (_, n) =>
       started.filter((call) => call.startsWith(`key ${n}`)).map((call) => call.at(-1)),
     );

@@ -87,6 +87,7 @@ test('`maxWaitMs` does not refuse a call that has its slot, and waits for the th
     },
   };
   await cluster.actors.serve('shop', methods, {
+    ifServed: 'replace',
     concurrency: { work: 1 },
     maxWaitMs: STOP_LIMIT_MS,
   });
@@ -232,7 +233,7 @@ test('the calls in the line start the new methods once `serve` has replaced the 
   const reloads: Promise<unknown>[] = [];
   const { block, burst, cluster } = await blocking({
     work(id) {
-      if (id === 1) reloads.push(cluster.actors.serve('shop', { work: () => 'new' }));
+      if (id === 1) reloads.push(cluster.actors.serve('shop', { work: () => 'new' }, { ifServed: 'replace' }));
       block(MINUTE);
       return 'old';
     },
@@ -454,6 +455,6 @@ describe('when a node stops while a promise of `waitUntil` is pending', () => {
 test('`maxWaitMs: Infinity` does not limit the wait for a slot', async () => {
   const { burst, cluster } = await blocking({ work() {} });
   const options = { concurrency: 1, maxWaitMs: Number.POSITIVE_INFINITY };
-  await cluster.actors.serve('shop', { work: (id: number) => sleep(20, id) }, options);
+  await cluster.actors.serve('shop', { work: (id: number) => sleep(20, id) }, { ...options, ifServed: 'replace' });
   expect(await burst(2, MINUTE)).toEqual([0, 1]);
 });

@@ -31,7 +31,7 @@ describe('`serve`', () => {
   test('keeps the present methods if their replacement is refused', async () => {
     const { on, outcome, users } = await simulated(1, { limits: { maxNames: 2 } });
     await outcome(on(1).serve('users', { get }));
-    expect((await outcome(on(1).serve('users', { get: fail, a: fail }))).reason).toBe('full');
+    expect((await outcome(on(1).serve('users', { get: fail, a: fail }, { ifServed: 'replace' }))).reason).toBe('full');
     expect(await outcome(users.ask('get'))).toBe('old');
   });
 
@@ -51,7 +51,7 @@ describe('`serve`', () => {
     const old = await outcome(on(2).serve('users', { get: () => pause(500).then(get), gone: get }));
     const running = users.ask('get');
     await sim.advance(100);
-    await outcome(on(2).serve('users', { get: () => 'new' }));
+    await outcome(on(2).serve('users', { get: () => 'new' }, { ifServed: 'replace' }));
     await outcome(old.stop());
     expect(await outcome(Promise.all([running, users.ask('get')]))).toEqual(['old', 'new']);
     expect((await outcome(users.ask('gone'))).code).toBe('EMPTY_GROUP');
@@ -60,7 +60,7 @@ describe('`serve`', () => {
   test('passes a call in transit to another replica if a reload has removed its method', async () => {
     const { on, outcome, tally, users } = await simulated(3);
     for (const n of [2, 3]) await outcome(on(n).serve('users', { get: () => n }));
-    void on(2).serve('users', { other: get });
+    void on(2).serve('users', { other: get }, { ifServed: 'replace' });
     expect(await tally(4, () => users.ask('get'), 0)).toEqual({ 3: 4 });
   });
 
@@ -182,5 +182,24 @@ describe("a node's diagnosis", () => {
     expect((await diagnose()).emptyTargets).toMatchObject([group]);
     await tally(150, (index) => users.ask(`m${index}`), 0);
     expect((await diagnose()).emptyTargets).toHaveLength(100);
+  });
+});
+
+describe('a second `serve` of a name', () => {
+  test.each([
+    [undefined, 'INVALID_ARGUMENT', 'first'],
+    ['keep', undefined, 'first'],
+    ['replace', undefined, 'second'],
+  ] as const)('with ifServed: %s has the error %s, and %s answers', async (ifServed, code, by) => {
+    const { on, outcome, users } = await simulated(2);
+    await outcome(on(2).serve('users', { who: () => 'first' }));
+    const second = await outcome(on(2).serve('users', { who: () => 'second' }, { ifServed }));
+    expect([second.code, await outcome(users.ask('who'))]).toEqual([code, by]);
+  });
+
+  test('is refused also if the first one has not resolved yet', async () => {
+    const { on, outcome } = await simulated(2);
+    const serve = () => on(2).serve('users', { who: () => 1 });
+    expect((await outcome(Promise.all([serve(), serve()]))).message).toContain('ifServed');
   });
 });

@@ -98,7 +98,7 @@ describe('the argument `call`', () => {
     const get = async (_: unknown, call: ServiceCall) => [
       await ref.ask(ping, call),
       await on(1).group('g').ask(ping, call),
-      await (await on(1).singleton('m')).ask(ping, call),
+      await (await on(1).singleton('m', { handOver: false })).ask(ping, call),
       await (await games.create('g', undefined, call)).ask(ping, call),
       await (await orders.create('o', undefined, call)).ask(ping, { ...call, once: '1' }),
     ];

@@ -98,7 +98,7 @@ describe('a stop', () => {
     const { cluster, node, on, outcome, pause, sim, stop } = await world();
     const join = (at: number) => {
       on(at).behaviors.register('clock', createMachine({}));
-      return on(at).singleton('clock');
+      return on(at).singleton('clock', { handOver: false });
     };
     join(2);
     await sim.advance(5_000);

@@ -38,7 +38,7 @@ test.each<readonly [string, (...values: never[]) => unknown, readonly unknown[]]
     [5],
   ],
   ['the TTL must be 0 ms or more, got "5"', withTtl, ['5']],
-  ['idleMs must be more than 0 ms, got "5"', actorHandler, [create, { idleMs: '5' }]],
+  ['idleMs must be more than 0 ms, got "5"', actorHandler, [create, { cacheSize: 1, idleMs: '5' }]],
   ['the options must be an object, got an array', keyHandler, [create, []]],
   ['nodeIds must be an array, got "a,b"', ownerOfShard, [1, 'a,b']],
   ['nodeIds must be an array, got "a,b"', shardsForNode, ['a', 'a,b', 4]],

@@ -34,9 +34,9 @@ test.each<readonly [string, ServerHandler]>([
   ['handler of serial keys', keyHandler(() => plain, { serial: true })],
   [
     'function of a key',
-    actorHandler(() => async (event) => work(Reflect.get(Object(event), 'type'))),
+    actorHandler(() => async (event) => work(Reflect.get(Object(event), 'type')), { cacheSize: 1_024 }),
   ],
-  ['server of a key', actorHandler(() => server as Server)],
+  ['server of a key', actorHandler(() => server as Server, { cacheSize: 1_024 })],
 ])(
   'a %s does not inherit the AsyncLocalStorage context of the sender or of an earlier message',
   async (_name, handler) => {

@@ -188,7 +188,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
           sum += by;
           return { sum };
         };
-      });
+      }, { cacheSize: 1_024 });
       const { nodes } = await createTestCluster(far, 5, 256, 'seed', handler);
       expect(nodes.map(({ nodeId }) => nodeId)).toEqual([
         ...['node-0', 'node-1', 'node-2', 'node-3', 'node-4'],
@@ -236,7 +236,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
         },
         handleCast: () => null,
       };
-      const handler = actorHandler(() => server as Server, {
+      const handler = actorHandler(() => server as Server, { cacheSize: 1_024,
         toEvent: ({ type, data }, context) => ({ type, to: Buffer.from(data).toString(), context }),
       });
       await createTestCluster(far, 3, 64, '', handler);
@@ -359,7 +359,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
           count += 1;
           return count;
         };
-      });
+      }, { cacheSize: 1_024 });
       await createTestCluster(far, 3, 64, '', handler);
       const client = new Client({ transport: near, numShards: 64 });
       const failures: NotifyFailure[] = [];
@@ -399,7 +399,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
           },
           on: { read: { actions: 'tell' } },
         });
-        const handler = actorHandler(() => ticking, { clock });
+        const handler = actorHandler(() => ticking, { cacheSize: 1_024, clock });
         await createTestCluster(far, 1, 16, '', handler);
         const read = message<undefined, number>('read');
         const scope = new Client({ transport: near, numShards: 16 }).key('a');

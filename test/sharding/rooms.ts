@@ -41,10 +41,10 @@ type HandlerOf = (node: SimulatedNode) => ServerHandler;
 export const moving =
   (
     behaviorOf: (node: SimulatedNode) => KeyBehavior = () => room,
-    options: ActorHandlerOptions = {},
+    options: Partial<ActorHandlerOptions> = {},
   ): HandlerOf =>
   (node) =>
-    actorHandler(() => behaviorOf(node), { clock: node.clock, handOver: true, ...options });
+    actorHandler(() => behaviorOf(node), { cacheSize: 1_024, clock: node.clock, handOver: true, ...options });
 
 export async function rooms(
   handlerOf: HandlerOf,

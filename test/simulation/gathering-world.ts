@@ -137,7 +137,7 @@ export class GatheringWorld {
     const clients: Client[] = [];
     clock.setTimeout(() => {
       const ignore = () => {};
-      cluster.actors.singleton('leader').catch(ignore);
+      cluster.actors.singleton('leader', { handOver: false }).catch(ignore);
       const handler = () => {
         took('a keyed request');
         return new Uint8Array();

@@ -68,7 +68,7 @@ test('a keyed request propagates the trace to the actor of the key', async () =>
       return [1, null];
     },
     handleCast: () => null,
-  }));
+  }), { cacheSize: 1_024 });
   const node = new Node({ transport: meshTransport(b.cluster), numShards: 8, handler });
   void node.run();
   await node.started;

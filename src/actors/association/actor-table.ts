@@ -97,6 +97,10 @@ export interface LocalActor {
   settled?(): Promise<void>;
   /** The number of sent messages, as opposed to asks, that the actor has not finished handling. */
   unfinishedSends?(): number;
+  /** The number of messages that count towards `limits.maxMailbox`. */
+  mailboxLength?(): number;
+  /** For a receiver with a queue of its own: whether its senders should pause. */
+  isBackedUp?(): boolean;
   /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */
   awaitsSlot?(asks: object, method: unknown, time: number): boolean;
   /** True while the actor has a pending delayed event or promise. */

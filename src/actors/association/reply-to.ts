@@ -4,6 +4,7 @@ import type { Work } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { ActorRefBase } from './actor-ref-base.ts';
 import { onAbort } from './on-abort.ts';
+import { discardAll } from './unsent-streams.ts';
 
 /** The node that has sent a message. */
 export interface Sender {
@@ -111,9 +112,10 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
 
   /**
    * Replies to the ask. Later replies are dropped. A reply that cannot be serialized fails the ask.
+   * The streams in a reply that is not sent are closed.
    */
   send(value: TReply): void {
-    this.answer(value);
+    if (this.#isDone || this.answer(value) !== undefined) discardAll(value);
   }
 
   /** As `send`, but returns the error if the reply could not be sent. @internal */

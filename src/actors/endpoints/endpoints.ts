@@ -47,6 +47,8 @@ export interface EndpointHandler {
   /** Endpoints of the same kind are notified of each other. */
   readonly kind: string;
   received(message: unknown, from: Association): void;
+  /** Whether the senders of one-way messages should pause. */
+  isBackedUp?(): boolean;
   /** An endpoint of any node has a new notice. */
   announced(endpoint: Endpoint): void;
   withdrawn(endpoint: Endpoint): void;
@@ -322,6 +324,7 @@ function actorOf(handler: EndpointHandler): LocalActor {
     // `isChild` refuses a remote `stop`: only the endpoint's owner may close it.
     isChild: true,
     receive: (message, from: Association) => handler.received(message, from),
+    isBackedUp: () => handler.isBackedUp?.() === true,
     receiveAsk: (_, replyTo) => replyTo.fail('failed', 'no'),
     snapshot: () => null,
     stop: () => {},

@@ -43,6 +43,7 @@ function checkedActor(
     observe: (changed) => localActor.observe?.(changed) ?? (() => {}),
     stop: (error) => localActor.stop(error),
     isWaiting: () => localActor.isWaiting?.() === true,
+    mailboxLength: () => localActor.mailboxLength?.() ?? 0,
     unfinishedSends: () => localActor.unfinishedSends?.() ?? 0,
     settled: async () => localActor.settled?.(),
   };

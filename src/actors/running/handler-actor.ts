@@ -47,6 +47,10 @@ export class HandlerActor implements LocalActor {
     this.#host.deadLetter('threw', message, from, error);
   }
 
+  mailboxLength(): number {
+    return this.#unsettled;
+  }
+
   unfinishedSends(): number {
     return this.#unfinishedSends;
   }

@@ -65,6 +65,10 @@ export class ServerActor implements LocalActor, Terminable {
       replyTo.fail(this.#isClosing ? 'stopping' : 'busy', 'no');
   }
 
+  mailboxLength(): number {
+    return this.#mailbox.length;
+  }
+
   unfinishedSends(): number {
     return this.#unfinishedSends;
   }

@@ -61,6 +61,10 @@ class SupervisedActor implements LocalActor {
     else replyTo.fail('busy', 'no');
   }
 
+  mailboxLength(): number {
+    return this.#current?.mailboxLength?.() ?? 0;
+  }
+
   unfinishedSends(): number {
     return this.#current?.unfinishedSends?.() ?? 0;
   }

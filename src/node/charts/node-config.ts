@@ -49,6 +49,8 @@ export interface NodeConfig {
   readonly leaseMs: number;
   /** Set if the application has chosen `leaseMs`, which then never changes. */
   readonly isLeaseGiven?: boolean;
+  /** Set if the application has chosen `limits.maxMailbox`. */
+  readonly isMailboxGiven?: boolean;
   readonly entityCacheBytes?: number | undefined;
   readonly environment?: string | undefined;
   /** Whether the node delays the nodeUp of a flapping peer. */

@@ -87,6 +87,8 @@ export interface DataPlaneHost {
   readonly isGuest?: boolean | undefined;
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage?: boolean | undefined;
+  /** Whether the application has chosen `limits.maxMailbox`, beyond which messages are dropped. */
+  readonly isMailboxGiven?: boolean | undefined;
   /** How long this node keeps its entities without renewing its lease; undefined by default. */
   readonly leaseMs?: number | undefined;
   /** The memory budget for idle entities. By default it is derived from the heap limit. */

@@ -51,6 +51,7 @@ export interface TransportOptions {
   /**
    * Maximum number of requests queued for a free handler or behind an earlier request of the same
    * key (`serial: true`). Further requests fail with `ShardOverloadedError`. Default 10,000.
+   * Unless you set it, only `maxWaitingBytes` limits the messages of `notify`.
    *
    * All keys share this limit, so one busy key with `serial: true` can use it up. If handlers call
    * each other, keep it well below `maxPendingRequests`, and set `serial: true` on any
@@ -111,6 +112,7 @@ export class CarriedTransport implements Transport {
       maxConcurrentHandlers: limitOption(options, 'maxConcurrentHandlers', SHARDING),
       maxConcurrentPerShard: limitOption(options, 'maxConcurrentPerShard', SHARDING),
       maxWaitingRequests: limitOption(options, 'maxWaitingRequests', SHARDING),
+      countsNotifies: options.maxWaitingRequests !== undefined,
       maxWaitingBytes: limitOption(options, 'maxWaitingBytes', SHARDING),
       handlerTimeoutMs: timeOption(options, 'handlerTimeoutMs', SHARDING),
     });
@@ -249,6 +251,11 @@ export class CarriedTransport implements Transport {
   /** @internal */
   protected openWork(): readonly OpenWork[] {
     return [...this.#requester.openWork(), ...this.#responder.openWork()];
+  }
+
+  /** @internal */
+  protected get isBackedUp(): boolean {
+    return this.#responder.slots.isBackedUp;
   }
 
   /** Releases all shards, and lets running handlers finish. New subscriptions may follow. */

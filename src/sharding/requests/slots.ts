@@ -1,6 +1,7 @@
 /**
  * Limits concurrent handlers. A slot is the permit to run one; other requests queue or are refused.
  */
+import { SHARDING } from '../../limits/sharding.ts';
 
 export interface SlotLimits {
   /** Maximum number of concurrent handlers. `Infinity` means no limit. */
@@ -9,11 +10,14 @@ export interface SlotLimits {
   readonly maxConcurrentPerShard: number;
   readonly maxWaitingRequests: number;
   readonly maxWaitingBytes: number;
+  /** Whether `maxWaitingRequests` also refuses one-way messages. */
+  readonly countsNotifies?: boolean;
 }
 
 /** The work of one request. */
 export interface Worker {
   readonly shard: number;
+  readonly isNotify?: boolean;
   /** Bytes held while the work waits. */
   readonly bytes: number;
   /** The worker has a slot now. The caller must call `release` when the work has ended. */
@@ -65,7 +69,7 @@ export class Slots<T extends Worker> {
     // waiting. So unless there is a spare slot for it beyond the parked workers, the queue must
     // have room for it.
     const isSpare = isNext && this.#freeSlots() > this.parked.size;
-    if (!isSpare && !this.#canWait(bytes)) return false;
+    if (!isSpare && !this.#canWait(worker)) return false;
     if (isNext) {
       this.#shardSlots.take(shard);
       this.working += 1;
@@ -178,9 +182,17 @@ export class Slots<T extends Worker> {
     return this.#limits.maxConcurrentHandlers - this.working + this.#lent;
   }
 
-  #canWait(bytes: number): boolean {
-    const { maxWaitingRequests, maxWaitingBytes } = this.#limits;
-    if (this.waiting.size + this.parked.size >= maxWaitingRequests) return false;
+  /** Whether so much waits that the senders of one-way messages should pause. */
+  get isBackedUp(): boolean {
+    const { countsNotifies, maxWaitingBytes } = this.#limits;
+    const isLong = this.waiting.size + this.parked.size >= SHARDING.backedUpNotifies;
+    return !countsNotifies && (isLong || this.#waitingBytes > maxWaitingBytes / 2);
+  }
+
+  #canWait({ bytes, isNotify }: T): boolean {
+    const { countsNotifies, maxWaitingRequests, maxWaitingBytes } = this.#limits;
+    const maxCount = isNotify && !countsNotifies ? SHARDING.maxWaitingNotifies : maxWaitingRequests;
+    if (this.waiting.size + this.parked.size >= maxCount) return false;
     return this.#waitingBytes + bytes <= maxWaitingBytes;
   }
 

@@ -102,7 +102,7 @@ test('an actorHandler gives each key its own actor, which keeps its state', asyn
         grams += parcel.grams;
         return { locker, grams };
       };
-    }),
+    }, { cacheSize: 1_024 }),
   );
   const weigh = async (locker: string, grams: number) =>
     JSON.parse(textOf(await client.requestKey(locker, 'weigh', JSON.stringify({ grams }))));

@@ -56,11 +56,11 @@ export const counter = setup({
 
 export async function setUp(
   behaviorOf: (key: string) => KeyBehavior | PromiseLike<KeyBehavior>,
-  options: ActorHandlerOptions = {},
+  options: Partial<ActorHandlerOptions> = {},
 ) {
   const clock = new PatientClock();
   const transport = createMemoryTransport(onTestFinished, { clock });
-  const handler = actorHandler(behaviorOf, { clock, ...options });
+  const handler = actorHandler(behaviorOf, { cacheSize: 1_024, clock, ...options });
   await createTestCluster(transport, 3, 64, '', handler);
   const client = new Client({ transport, numShards: 64, clock });
   const ask = async (key: string, type: string, data?: unknown) => {

@@ -7,7 +7,7 @@ import { failureOf } from '../failure-of.ts';
 import { counter, setUp } from './actor-handler.fixtures.ts';
 
 describe('`actorHandler` with behaviors other than machines:', () => {
-  test('a server with a full mailbox refuses more messages, and other keys still work', async () => {
+  test('a server with a full mailbox refuses requests and too many bytes, and other keys still work', async () => {
     const begun: string[] = [];
     const server: Server<number> = {
       init: () => 0,
@@ -28,7 +28,7 @@ describe('`actorHandler` with behaviors other than machines:', () => {
     expect(failure).toMatchObject({ full: 'key', delivered: 'no', retryable: true });
     const failures: NotifyFailure[] = [];
     client.failures$.subscribe((told) => failures.push(told));
-    client.notifyKey('a', 'add');
+    client.notifyKey('a', 'add', JSON.stringify('x'.repeat(10_000)));
     await clock.quiet();
     expect(failures).toMatchObject([
       { type: 'add', error: { code: 'SHARD_OVERLOADED', full: 'key', delivered: 'no' } },
@@ -39,7 +39,7 @@ describe('`actorHandler` with behaviors other than machines:', () => {
   });
 });
 
-test('after requests to 1,100 keys, only 1,024 actors run, which is the default `cacheSize`', async () => {
+test('after requests to 1,100 keys, only the 1,024 actors of `cacheSize` run', async () => {
   let running = 0;
   const { ask, handler, clock } = await setUp((key) => {
     const actor = createActor(counter, { input: { key } });

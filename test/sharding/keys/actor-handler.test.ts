@@ -518,9 +518,10 @@ describe('the options of `actorHandler`:', () => {
   test.each<readonly [ActorHandlerOptions | object, string]>([
     [{ idle: 5 }, 'unknown option "idle"'],
     [{ schema: {} }, 'schema must implement Standard Schema v1'],
+    [{ cacheSize: undefined }, 'needs the option `cacheSize`'],
     [{ cacheSize: -1 }, 'cacheSize must be'],
   ])('the invalid options %o are refused', (options, text) => {
-    expect(thrownBy(() => actorHandler(() => counter, options))).toMatchObject({
+    expect(thrownBy(() => actorHandler(() => counter, { cacheSize: 1_024, ...options }))).toMatchObject({
       message: expect.stringContaining(text),
     });
   });
@@ -528,7 +529,7 @@ describe('the options of `actorHandler`:', () => {
 
 test('a notify that crashes a machine is emitted on `failures$`, and a failed `handleCast` of a server goes to `onError`', async () => {
   const failed: KeyFailure[] = [];
-  const options: ActorHandlerOptions = { onError: (failure) => failed.push(failure) };
+  const options: Partial<ActorHandlerOptions> = { onError: (failure) => failed.push(failure) };
   const machines = await setUp(() => counter, options);
   const failures: NotifyFailure[] = [];
   machines.client.failures$.subscribe((failure) => failures.push(failure));

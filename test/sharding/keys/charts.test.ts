@@ -42,12 +42,12 @@ const chart = setup({
   },
 });
 
-async function setUp(options: ActorHandlerOptions = {}, behavior: () => KeyBehavior = () => chart) {
+async function setUp(options: Partial<ActorHandlerOptions> = {}, behavior: () => KeyBehavior = () => chart) {
   const clock = new PatientClock();
   const transport = createMemoryTransport(onTestFinished, { clock });
   const failures: KeyFailure[] = [];
   const onError = (failure: KeyFailure) => failures.push(failure);
-  const handler = actorHandler(behavior, { clock, onError, ...options });
+  const handler = actorHandler(behavior, { cacheSize: 1_024, clock, onError, ...options });
   const serve = async () => {
     const node = new Node({ nodeId: 'n', transport, shards: [0], handler, clock });
     void node.run();
@@ -150,7 +150,7 @@ test('a node stops the machines of the shards that it gives to a joining node', 
   const serve = async (nodeName: string, seeds: readonly string[] = []) => {
     const { cluster, id } = await LocalNode.start({ nodeName, seeds });
     const transport = meshTransport(cluster);
-    const handler = actorHandler(() => chart);
+    const handler = actorHandler(() => chart, { cacheSize: 1_024 });
     const node = new Node({ transport, numShards: 16, handler });
     void node.run();
     await node.started;
@@ -194,7 +194,7 @@ test('the inspector of a cluster sees the charts of keys, with their children', 
     nodeName: 'one',
     inspect: (event) => void events.push(event),
   });
-  const handler = actorHandler((key) => (key === 'own' ? createActor(chart) : chart));
+  const handler = actorHandler((key) => (key === 'own' ? createActor(chart) : chart), { cacheSize: 1_024 });
   const transport = meshTransport(cluster);
   const node = new Node({ transport, numShards: 1, handler });
   void node.run();

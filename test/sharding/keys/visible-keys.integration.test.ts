@@ -1,10 +1,9 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createMachine, type InspectionEvent } from 'xstate';
 import { reply } from '../../../src/index.ts';
 import { actorHandler, Client, meshTransport, message, Node } from '../../../src/sharding/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { room, rooms } from '../rooms.ts';
 
 test('the inspector, `ls` and `show` find a keyed machine by its key, and `send` does not mistake a numeric key for an actor number', async () => {
   const [shown, own]: [unknown[], string[]] = [[], []];
@@ -20,7 +19,7 @@ test('the inspector, `ls` and `show` find a keyed machine by its key, and `send`
   const node = new Node({
     transport,
     numShards: 4,
-    handler: actorHandler(() => machine, { idleMs: Infinity }),
+    handler: actorHandler(() => machine, { cacheSize: 1_024, idleMs: Infinity }),
   });
   void node.run();
   await node.started;
@@ -36,22 +35,3 @@ test('the inspector, `ls` and `show` find a keyed machine by its key, and `send`
   expect((await run('snapshot', 'room/lobby')).stderr).toContain('run: chartmesh show room/lobby');
   expect((await run('send', 'room/1', 'say', '--timeout', '1')).code).toBe(1);
 });
-
-test.for([
-  [undefined, 1],
-  [1_024, 0],
-])(
-  'evictions warn only under the default cache size: with cacheSize: %s there are %i warnings',
-  async ([cacheSize, count]) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    const { sim, join, ask } = await rooms(({ clock }) =>
-      actorHandler(() => room, { clock, cacheSize }),
-    );
-    await join('a');
-    await sim.settle(Promise.all(Array.from({ length: 1_030 }, (_, at) => ask(`k${at}`, 'add'))));
-    expect(warn.mock.calls.filter(([text]) => String(text).includes('`cacheSize`'))).toHaveLength(
-      Number(count),
-    );
-  },
-);

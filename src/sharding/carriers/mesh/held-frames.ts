@@ -1,4 +1,5 @@
 import { MOVES } from '../../../limits/moves.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import type { Clock } from '../../../ports.ts';
 import { type RequestFrame, remainingAfter } from '../../requests/carrier.ts';
 
@@ -22,7 +23,8 @@ export class HeldFrames<TSender = null> {
   /** Returns a function that removes the request, or null if the buffer is full. */
   add(frame: RequestFrame, sender: TSender): (() => void) | null {
     const bytes = this.#bytes + frame.data.length;
-    if (this.#count >= MOVES.maxHeldRequests || bytes > MOVES.maxHeldBytes) return null;
+    const maxCount = frame.exchange === 0 ? SHARDING.maxWaitingNotifies : MOVES.maxHeldRequests;
+    if (this.#count >= maxCount || bytes > MOVES.maxHeldBytes) return null;
     this.#count += 1;
     this.#bytes = bytes;
     const held = { frame, sender, since: this.#clock.now() };

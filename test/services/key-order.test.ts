@@ -34,7 +34,8 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
     hang: () => once(gate, 'open'),
     block() {
       state.paused = [];
-      state.blockedMs += 20;
+      // This ends even the longest time slice.
+      state.blockedMs += 600;
     },
   });
   const replica = await first.cluster.actors.serve('shop', methodsOf('first'), {

@@ -6,6 +6,7 @@ import type { Foreign } from '../../codec/foreign.ts';
 import { Reader } from '../../codec/reader.ts';
 import { Writer } from '../../codec/writer.ts';
 import { Fifo } from '../../node/session/fifo.ts';
+import { DATA } from '../../wire/data.ts';
 import type { Association } from './association.ts';
 
 /** Messages are encoded together up to this size, because each buffer has an overhead. */
@@ -90,7 +91,12 @@ export class Backlog {
   #encode(messages: Fifo<{ readonly value: unknown }>): Uint8Array {
     const writer = new Writer(this.#foreign);
     writer.begin(0);
-    for (const { value } of messages.take()) writer.payloadUpTo(value, Number.MAX_SAFE_INTEGER);
+    for (const { value } of messages.take()) {
+      // Without a code in between, three small numbers could look like a mark of Buffers.
+      writer.number(DATA.send);
+      writer.payloadUpTo(value, Number.MAX_SAFE_INTEGER);
+      writer.markBuffers();
+    }
     return writer.finishCopy(0);
   }
 
@@ -99,7 +105,7 @@ export class Backlog {
     const reader = new Reader(this.#foreign, () => 0);
     reader.begin(bytes, bytes.length + 1);
     const messages = new Fifo<{ readonly value: unknown }>();
-    while (!reader.isAtEnd) messages.push({ value: reader.value() });
+    while (!reader.isAtEnd && reader.number() === DATA.send) messages.push({ value: reader.value() });
     return messages;
   }
 }

@@ -68,6 +68,18 @@ describe.each([
   });
 });
 
+test('the messages of a burst keep their classes while they wait', async () => {
+  const { handled, open, ref, sim } = await gated('server');
+  const values = [Buffer.from('a'), Uint8Array.of(1), new Map([[new Date(0), 1n]]), ref];
+  const sent = IDS.map((id) => values[id % values.length]);
+  for (const id of sent) ref.send({ id });
+  await sim.advance(1_000);
+  open();
+  await sim.advance(1_000);
+  const classOf = (value: unknown) => Object(value).constructor.name;
+  expect(handled.map(classOf)).toEqual(sent.map(classOf));
+});
+
 test('an ask waits behind the burst that was sent before it', async () => {
   const { open, ref, sim } = await gated('server');
   for (const id of IDS) ref.send({ id });

@@ -6,6 +6,7 @@ export const COMMANDS = {
   campaign: {
     busy: 'campaigns/busy/run.mjs',
     deploys: 'campaigns/deploys/run.mjs',
+    'deploys-defaults': 'campaigns/deploys/defaults.mjs',
     'endurance-asks': '--expose-gc --no-opt --no-maglev campaigns/endurance/asks.mjs',
     'endurance-cycles':
       '--expose-gc --no-opt --no-maglev --no-sparkplug campaigns/endurance/cycles.mjs',

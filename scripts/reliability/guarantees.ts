@@ -227,6 +227,16 @@ starts afresh on another, and a room must be created again. These campaigns have
           ['p99 of requests', 'deploy: p99'],
         ],
       },
+      'deploys-defaults': {
+        about:
+          'An application that sets only its secret and its store is deployed 20 times by SIGTERM',
+        shown: [
+          ['failed requests', 'failed requests'],
+          ['lost or repeated events of rooms', 'lost or repeated events of rooms'],
+          ['lost or repeated jobs', 'lost or repeated jobs'],
+          ['stops over 10 s', 'stops that took over 10 s'],
+        ],
+      },
       deploys: {
         about:
           'Simulated: overlapping stops, joins and broken links fork no room and reorder no key',

@@ -6,7 +6,7 @@ import { partsOf, rootOf } from '../plan/jobs.mjs';
 /** A fault can have effects this long after its end. */
 const RECOVERY_MS = 30_000;
 const STARTUP_MS = 1_000;
-const DEFAULT_HAND_OVER_MS = 5_000;
+const LEAVE_TIMEOUT_MS = 7_000;
 
 /** The commands that may abort a call, or discard its result. */
 export const INTERRUPTIONS = ['retry', 'restart', 'resolve', 'giveUp', 'reopen', 'forget'];
@@ -66,9 +66,10 @@ export function isTouched({ diary }, id, types, from = 0, to = Infinity) {
   );
 }
 
-/** A call on a stopping node gets half of `handOverMs` (docs/entities/workers.md). */
+/** A call on a stopping node gets `leaveTimeoutMs`, or half of `handOverMs` (docs/production/deploys.md). */
 export function outlastsStop(call) {
-  const graceMs = (call.kind.options.handOverMs ?? DEFAULT_HAND_OVER_MS) / 2;
+  const { handOverMs } = call.kind.options;
+  const graceMs = handOverMs === undefined ? LEAVE_TIMEOUT_MS : handOverMs / 2;
   return endOf(call) >= call.node.leftAt + graceMs - 100;
 }
 

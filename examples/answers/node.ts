@@ -7,6 +7,5 @@ export const startNode = () =>
     port: Number(process.env.NODE_PORT),
     seeds: process.env.SEEDS,
     clusterSecret: process.env.CHARTMESH_SECRET,
-    stopOnSignals: true,
     leaveTimeoutMs: 120_000,
   });

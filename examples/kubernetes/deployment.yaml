@@ -19,8 +19,7 @@ spec:
     spec:
       # Nodes find each other through the database, and need no rights.
       automountServiceAccountToken: false
-      # 5 s until no request comes, then `handOverMs` and twice `leaveTimeoutMs` (5 s and 4 s),
-      # and a reserve.
+      # 5 s until no request comes, 9 s for the stop of the node, and a reserve.
       terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true

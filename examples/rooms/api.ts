@@ -15,7 +15,6 @@ await Cluster.start({
   port: Number(process.env.NODE_PORT),
   seeds: process.env.SEEDS,
   clusterSecret: process.env.CHARTMESH_SECRET,
-  stopOnSignals: true,
 });
 
 // Call this late: it takes over live rooms, which a later error at startup would lose.

@@ -11,8 +11,6 @@ export async function startNode(role: string): Promise<void> {
     seeds: SEEDS,
     clusterSecret: CHARTMESH_SECRET,
     metadata: { role, version: VERSION },
-    stopOnSignals: true,
-    leaveTimeoutMs: 5_000,
     inspect: INSPECTOR_URL ? createWebSocketInspector({ url: INSPECTOR_URL }).inspect : undefined,
   });
 }

@@ -7,7 +7,6 @@ await Cluster.start({
   nodeName: process.env.NODE_NAME ?? 'node',
   clusterSecret: process.env.CHARTMESH_SECRET,
   store,
-  stopOnSignals: true,
   // Allows the commands that change something, such as `pause`.
   guestsMayManage: true,
 });

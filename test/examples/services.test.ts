@@ -115,7 +115,7 @@ test('a deploy of every service under load fails no request and cuts no stream',
   expect(deployed).toEqual(expect.arrayContaining(lines.filter((line) => line !== '...')));
   expect(deployed.filter((line) => line.includes('ended'))).toEqual(
     ['pricing-1', 'pricing-2', 'inventory-1', 'inventory-2', 'gateway-1'].map(
-      (name) => `${name}: ended (0)`,
+      (name) => `${name}: ended (SIGTERM)`,
     ),
   );
   expect(await nodesNow()).toEqual(nodes.map((node: object) => ({ ...node, version: '2' })));

@@ -201,7 +201,7 @@ describePostgres('the guide', () => {
       const offset = (await freePort()) - 4001;
       const server = blockOf('docs/guides/pm2.md', 'lastPort')
         .replace(/40\d\d/g, (at) => `${Number(at) + offset}`)
-        .replace('stopOnSignals', 'waitForNodes: 2, stopOnSignals');
+        .replace('lastPort', 'waitForNodes: 2, lastPort');
       const config = blockOf('docs/guides/pm2.md', 'exec_mode').replace('wait_ready: true,', '');
       const { port, reload } = await startPm2(server, config);
       await expect.poll(() => get(port).catch(String)).toBe('peers: 1');

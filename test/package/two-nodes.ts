@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { blockOf } from '../../harness/manual/blocks.ts';
-import { replaced } from '../manual/programs/load-source.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program, type ProgramOptions } from '../support/program.ts';
 
@@ -15,9 +14,8 @@ export async function expectNodesMeet(
   nodeOptions: readonly string[] = [],
   runtime: ProgramOptions = {},
 ): Promise<void> {
-  // `stopOnSignals` would exit the process, and so hide a handle that keeps it alive.
-  const member = blockOf('docs/cluster/membership.md', '// member.ts');
-  const source = replaced(member, 'stopOnSignals: true,', '');
+  // Without this listener the node would end the process, and so hide a handle that keeps it alive.
+  const source = blockOf('docs/cluster/membership.md', '// member.ts');
   writeFileSync(join(folder, FILE), `process.once('SIGINT', () => Cluster.stop());\n${source}`);
 
   const env = {

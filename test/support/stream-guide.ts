@@ -19,7 +19,11 @@ export function gatewayWith(route: string): Record<string, string> {
 /** Starts a node in this process, which is the seed of all programs. `files` replace the guide's. */
 export async function startGuide(files: Record<string, string> = {}, leaveTimeoutMs = 600_000) {
   const seed = await LocalNode.start({ nodeName: 'test', clusterSecret, leaveTimeoutMs });
-  const node = replaced(sourceOf('examples/services/node.ts'), '5_000', `${leaveTimeoutMs}`);
+  const node = replaced(
+    sourceOf('examples/services/node.ts'),
+    'seeds: SEEDS,',
+    `$& leaveTimeoutMs: ${leaveTimeoutMs},`,
+  );
   const run = async (main: string, env: Record<string, string> = {}) =>
     runFiles({ ...GUIDE, 'node.ts': node, ...files }, main, {
       env: {

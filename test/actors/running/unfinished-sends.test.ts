@@ -1,17 +1,17 @@
-/** The warning of a stop that cuts off the handlers of sent messages. */
+/** A stop waits for the handlers of sent messages, and warns of those that it cuts off. */
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { addWorker, services, sleep, timeOf } from '../../api/services.ts';
 
 const warningOf = (count: number) =>
-  `this node stops with unfinished work (sent messages that a function or a server has not finished handling: ${count}). If that work must finish, use a job, or use \`ask\`, because a stopping node waits for asks`;
+  `this node stops with unfinished work (asks without a reply: 0, servers whose \`terminate\` has not finished: 0, handlers of sent messages: ${count}). Raise \`leaveTimeoutMs\`, or make the work shorter`;
 
-test('a stop counts the sent messages that a function is still handling, and does not wait for them', async () => {
+test('a stop counts the sent messages that a function is still handling at its limit', async () => {
   const { sim, warnings } = await services({ nodes: 1 });
   const worker = await addWorker(sim, 'n1');
-  for (const ms of [10, 500, 500]) worker.send(ms);
+  for (const ms of [10, 500, 9_000, 9_000]) worker.send(ms);
   await sim.advance(50);
-  expect(await timeOf(sim, sim.node('n1').cluster.stop())).toBe(0);
+  expect(await timeOf(sim, sim.node('n1').cluster.stop())).toBe(7_000);
   expect(warnings).toEqual([warningOf(2)]);
 });
 
@@ -24,7 +24,7 @@ test('a stop counts the current and the queued messages of a server with `schema
     restart: { when: 'onError' },
   });
   const ref = await sim.settle(actorsOf('n1').spawn('mails'));
-  for (const ms of [10, 500, 500, 500]) ref.send(ms);
+  for (const ms of [10, 500, 9_000, 500, 500]) ref.send(ms);
   await sim.advance(50);
   await sim.settle(sim.node('n1').cluster.stop());
   expect(warnings).toEqual([warningOf(3)]);

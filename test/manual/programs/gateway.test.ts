@@ -44,7 +44,7 @@ test('a forwarded event stream does not delay the stop of the gateway', async ()
   const events = await fetch(`${url}/events`);
   program.child.kill('SIGTERM');
   await expect(events.text()).rejects.toThrow('terminated');
-  expect(await program.exit()).toBe(0);
+  expect(await program.exit()).toBe('SIGTERM');
   expect(program.stderr).not.toContain('CHARTMESH_REQUESTS_CUT_OFF');
 });
 

@@ -43,7 +43,7 @@ test('checklist: two nodes without a database become ready, and stop on SIGTERM'
   }
   for (const node of nodes) {
     node.child.kill('SIGTERM');
-    expect(await node.exit(), node.log).toBe(0);
+    expect(await node.exit(), node.log).toBe('SIGTERM');
   }
 });
 

@@ -38,7 +38,7 @@ test('the caller prints each token, and the gateway sends the tokens, a file, or
   expect((await fetch(`${url}/download?q=../ai.ts`)).status).toBe(400);
 
   ai.child.kill('SIGTERM');
-  expect(await ai.exit(), ai.log).toBe(0);
+  expect(await ai.exit(), ai.log).toBe('SIGTERM');
   await expect.poll(readyStatus).toBe(503);
 });
 
@@ -60,7 +60,10 @@ test('a stream that outlasts `leaveTimeoutMs` fails, and the stopping replica wa
   const answer = await fetch(`${url}/answer?q=${LONG_PROMPT}`);
   ai.child.kill('SIGTERM');
   expect(await answer.text()).toMatch(/event: failed\ndata: \{"type":"error".*\n\n$/);
-  expect([await ai.exit(), ai.stderr]).toEqual([0, expect.stringContaining('DRAIN_TIMEOUT')]);
+  expect([await ai.exit(), ai.stderr]).toEqual([
+    'SIGTERM',
+    expect.stringContaining('DRAIN_TIMEOUT'),
+  ]);
 });
 
 test('a client that leaves ends a silent method, before its first item, after it, or in a download', async () => {
@@ -147,11 +150,11 @@ test('the follower gets each change, and the current notice of the next replica 
   first.child.kill('SIGUSR2');
   await follower.until(/changed/);
   first.child.kill('SIGTERM');
-  expect([await first.exit(), first.stderr]).toEqual([0, '']);
+  expect([await first.exit(), first.stderr]).toEqual(['SIGTERM', '']);
   await guide.start('replica.ts', { NOTICE: 'second' });
   await follower.until(/second/);
   follower.child.kill('SIGTERM');
-  expect([await follower.exit(), follower.stdout]).toEqual([0, 'first\nchanged\nsecond\n']);
+  expect([await follower.exit(), follower.stdout]).toEqual(['SIGTERM', 'first\nchanged\nsecond\n']);
 });
 
 test('`withUser` gives its context to each step of a generator, and sees it end, fail or be left', async () => {

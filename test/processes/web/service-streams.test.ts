@@ -104,7 +104,7 @@ test('a rolling deploy of a relay and of the gateway cuts none of their open str
   expect(await Promise.all(answers.map((answer) => text(answer)))).toEqual(
     ['before', 'between', 'after'].map((first) => eventsOf([first, 'second', 'third'], 'end')),
   );
-  expect([await oldRelay.exit(), await oldGateway.program.exit()]).toEqual([0, 0]);
+  expect([await oldRelay.exit(), await oldGateway.program.exit()]).toEqual(['SIGTERM', 'SIGTERM']);
   expect(oldRelay.stderr + oldGateway.program.stderr).toBe('');
 });
 
@@ -121,7 +121,7 @@ test('a stopping gateway sends a whole download to a client that has held it bac
   program.child.kill('SIGTERM');
   await untilClosed(url);
   expect((await text(download)).length).toBe(10_000_000);
-  expect(await program.exit()).toBe(0);
+  expect(await program.exit()).toBe('SIGTERM');
 });
 
 test.each([
@@ -149,7 +149,7 @@ test.each([
     program.child.kill('SIGTERM');
     await (isWhole ? program.until(/stopped/) : program.exit());
     const length = await text(response).then(({ length }) => length, String);
-    expect([length === 40_000_000, await program.exit()]).toEqual([isWhole, 0]);
+    expect([length === 40_000_000, await program.exit()]).toEqual([isWhole, 'SIGTERM']);
     expect(program.stderr.includes('CHARTMESH_REQUESTS_CUT_OFF')).toBe(!isWhole);
   },
 );
@@ -170,7 +170,7 @@ test('a client that reads only after the gateway has exited gets all tokens of i
   program.child.kill('SIGTERM');
   await untilClosed(url);
   rest.open();
-  expect([await program.exit(), program.stderr]).toEqual([0, '']);
+  expect([await program.exit(), program.stderr]).toEqual(['SIGTERM', '']);
   expect(await text(answer)).toBe(eventsOf(['first', ...tokens], 'end'));
 });
 
@@ -196,7 +196,7 @@ test('a subscription through the gateway and a relay does not delay the stop of 
   const first = await request(`${url}/follow?q=first`);
   relay.child.kill('SIGTERM');
   expect(await text(first)).toBe(eventsOf(['first'], 'failed'));
-  expect([await relay.exit(), relay.stderr]).toEqual([0, '']);
+  expect([await relay.exit(), relay.stderr]).toEqual(['SIGTERM', '']);
 
   await expect.poll(readyStatus).toBe(503);
   await guide.start('relay.ts');
@@ -208,7 +208,7 @@ test('a subscription through the gateway and a relay does not delay the stop of 
   expect(await text(second)).toBe(eventsOf(['second'], 'failed'));
   expect(await text(await silent)).toBe(`:\n\n${eventsOf([], 'failed')}`);
   // A wait for the response would cause a warning, and one for the stream would last ten minutes.
-  expect(await program.exit()).toBe(0);
+  expect(await program.exit()).toBe('SIGTERM');
   expect(program.stderr).not.toMatch(/CHARTMESH_(?!WEB_FAILED)/);
   await expect.poll(() => open).toBe(0);
 });

@@ -83,7 +83,7 @@ describe('a simulation', () => {
     sim.start('n1', { config: { leaveTimeoutMs: 30_000 } });
     sim.run(1_000);
     await sim.dispose();
-    expect(sim.clock.now()).toBe(71_000);
+    expect(sim.clock.now()).toBe(43_000);
   });
 });
 

@@ -70,15 +70,17 @@ class Deploys {
     for (const name of NAMES) this.#start(name);
     await sim.waitForConvergence();
     await sim.advance(3_000);
-    let timer: unknown;
-    const call = () => {
-      this.#call();
-      timer = sim.clock.setTimeout(call, this.#pick([2, 20, 200, 400]));
+    let isOver = false;
+    const addOften = () => {
+      if (isOver) return;
+      const from = this.#pick(NAMES);
+      if (this.#isRunning(from)) void this.#add(from, this.#pick(ROOM_KEYS));
+      sim.clock.setTimeout(addOften, this.#pick([2, 20, 200, 400]));
     };
     for (const key of ROOM_KEYS) await sim.settle(this.#add(STEADY, key));
-    call();
+    addOften();
     for (let round = 0; round < ROUNDS && !this.#failure; round += 1) await this.#round();
-    sim.clock.clearTimeout(timer as never);
+    isOver = true;
     await sim.advance(12_000);
     for (const key of ROOM_KEYS) {
       if (!(await sim.settle(this.#add(STEADY, key)))) this.#fail('a room stays unavailable', key);
@@ -98,6 +100,8 @@ class Deploys {
       // A node that stops without a link to a room's next owner loses that room, and reports it.
       if (changed.has(name) || (this.#up.has(name) && link?.includes(name))) continue;
       changed.add(name);
+      this.#rush();
+      await sim.advance(this.#pick([0, 100]));
       if (this.#up.has(name)) changes.push(this.#stop(name, this.#pick([null, 0, 500, 8_000])));
       else this.#start(name);
       await sim.advance(this.#pick([0, 5, 50, 500]));
@@ -151,13 +155,14 @@ class Deploys {
     });
     const machine = createMachine(
       {
+        types: {} as { context: { key: string; count: number }; input: string },
         context: ({ input }) => ({ key: input, count: 0 }),
         invoke: { id: 'census', src: 'census', input: ({ context }) => context.key },
         on: {
           add: {
             actions: [
               assign({ count: ({ context }) => context.count + 1 }),
-              reply(({ context }) => context.count),
+              reply(({ context }: { context: { count: number } }) => context.count),
             ],
           },
         },
@@ -171,7 +176,7 @@ class Deploys {
     });
     const work = (call: Call) => {
       this.#callStarted(call, name);
-      return new Promise<void>((resolve) => clock.setTimeout(resolve, this.#pick([1, 10, 60])));
+      return new Promise<void>((resolve) => clock.setTimeout(resolve, this.#pick([5, 50, 150])));
     };
     cluster.onStatusChange((status) => {
       if (status === 'running')
@@ -179,20 +184,28 @@ class Deploys {
     });
   }
 
-  /** Sends one event to a room, and a burst of calls with one key. */
-  #call(): void {
+  /** Calls each key faster than a replica works, so that a change of the replicas meets a backlog. */
+  #rush(): void {
     const from = this.#pick([...this.#up]);
-    const { cluster, lives, status } = this.#sim.node(from);
-    if (status !== 'running') return;
-    void this.#add(from, this.#pick(ROOM_KEYS));
-    const key = this.#pick(CALL_KEYS);
-    const desk = cluster.actors.service('desk', { by: { key } });
-    for (let left = this.#pick([1, 2, 12]); left > 0; left -= 1) {
-      this.#made += 1;
-      const line = `${key} from ${from} in its run ${lives}`;
-      const call: Call = { line, from, number: this.#made, at: this.#sim.clock.now() };
-      desk.ask('work', call).catch(() => {});
+    for (let ms = 0; ms < 600; ms += 20) {
+      for (const key of CALL_KEYS) this.#sim.clock.setTimeout(() => this.#call(from, key), ms);
     }
+  }
+
+  #call(from: string, key: string): void {
+    if (!this.#isRunning(from)) return;
+    const { cluster, lives } = this.#sim.node(from);
+    this.#made += 1;
+    const line = `${key} from ${from} in its run ${lives}`;
+    const call: Call = { line, from, number: this.#made, at: this.#sim.clock.now() };
+    cluster.actors
+      .service('desk')
+      .ask('work', call, { by: { key } })
+      .catch(() => {});
+  }
+
+  #isRunning(name: string): boolean {
+    return this.#up.has(name) && this.#sim.node(name).status === 'running';
   }
 
   /** Resolves to whether the room has acknowledged the event. */

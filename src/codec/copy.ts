@@ -3,6 +3,7 @@
 import { isError } from '../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
+import { copyOfBytes } from './byte-strings.ts';
 import { fieldAt } from './field-at.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { REFUSED } from './refusal.ts';
@@ -75,7 +76,7 @@ class Copier {
     }
     if (isBytes(value)) {
       this.#count(value.length);
-      return Buffer.isBuffer(value) ? Buffer.from(value) : new Uint8Array(value);
+      return copyOfBytes(value);
     }
     if (isDate(value)) return new Date(value.getTime());
     if (isSet(value)) return new Set(this.#list([...value], depth + 1));

@@ -82,7 +82,7 @@ test.each([null, 700, 1_200])(
   'a room of 20 MB, more than a send queue holds, moves whole with a reset of the link after %s ms',
   async (ms) => {
     const text = Array.from({ length: 20 }, (_, at) => `${at}`.padEnd(1e6, 'x')).join('');
-    const isWhole = reply(({ context }) => context.text === text);
+    const isWhole = reply(({ context }: { context: { text: string } }) => context.text === text);
     const large = counter({ context: { text }, on: { isWhole: { actions: isWhole } } });
     const { sim, start, stop, create, ask, warnings } = await site({ machine: large }, { config });
     await create();

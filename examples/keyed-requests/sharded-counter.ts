@@ -34,13 +34,16 @@ const started = Promise.all(others.map((other) => once(other, 'message')));
 await firstValueFrom(cluster.connectedNodes$.pipe(filter(({ length }) => length === 2)));
 
 const transport = meshTransport(cluster);
-const handler = actorHandler(() => {
-  let sum = 0;
-  return ({ by }: { readonly by: number }) => {
-    sum += by;
-    return { sum };
-  };
-}, { cacheSize: 10_000 });
+const handler = actorHandler(
+  () => {
+    let sum = 0;
+    return ({ by }: { readonly by: number }) => {
+      sum += by;
+      return { sum };
+    };
+  },
+  { cacheSize: 10_000 },
+);
 // No shards are named: it owns its part among the nodes that are connected right now.
 const node = new Node({ transport, numShards, handler });
 const ran = node.run();

@@ -1,6 +1,7 @@
 /** Runs one call on a replica, sends its reply, and reports its outcome exactly once. */
 import type { ActorNode } from '../actors/actor-node.ts';
 import { type Asker, ReplyTo } from '../actors/association/reply-to.ts';
+import { discardAll } from '../actors/association/unsent-streams.ts';
 import { isThenable } from '../codec/realm.ts';
 import { AskError, type AskReason, OverloadedError } from '../errors/actors.ts';
 import { ServiceError } from '../errors/service.ts';
@@ -13,7 +14,6 @@ import { FailureSecrets } from '../redaction/failure-secrets.ts';
 import { isSecretName, secretsIn } from '../redaction/redaction.ts';
 import { callArgument } from './call-argument.ts';
 import { isErrorOfThrow } from './call-errors.ts';
-import { discardAll } from '../actors/association/unsent-streams.ts';
 import type { LoadReports } from './load-reports.ts';
 import { afterMiss, afterStart, isLate, type TimedCall } from './overload.ts';
 import { type CallRequest, isEndless, LIMITED_WAIT, writeError, writeResult } from './protocol.ts';

@@ -1,7 +1,7 @@
 /** Reads and closes the kinds of stream that a method may return. */
 import { types } from 'node:util';
-import { isBytes, isStream } from '../codec/realm.ts';
 import { isReadable, isWebStream } from '../actors/association/unsent-streams.ts';
+import { isBytes, isStream } from '../codec/realm.ts';
 
 /**
  * A Readable of bytes joins all that it has buffered into one chunk, which may exceed a message.

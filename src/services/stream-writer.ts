@@ -2,13 +2,13 @@
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Association } from '../actors/association/association.ts';
 import type { ReplyTo } from '../actors/association/reply-to.ts';
+import { discard, discardAll } from '../actors/association/unsent-streams.ts';
 import type { ItemSender } from '../actors/streams/streams.ts';
 import type { Turns, TurnTaker } from '../actors/streams/turns.ts';
 import { isStream, isThenable } from '../codec/realm.ts';
 import { NotSerializableError } from '../errors/actors.ts';
 import { fieldsOf } from '../fields.ts';
 import { SERVICES } from '../limits/services.ts';
-import { discard, discardAll } from '../actors/association/unsent-streams.ts';
 import { type ItemSource, sourceOf } from './item-source.ts';
 import { isExpiring } from './overload.ts';
 import { STREAM_END, type StreamRequest, withItemName } from './protocol.ts';

@@ -4,11 +4,11 @@ import { emptiedByJson } from '../client/json.ts';
 import { ServiceError } from '../errors/service.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { SLICE_MS } from '../transport/time-slices.ts';
 import { WEB, WEB_LIMITS } from '../limits/web.ts';
 import type { Clock, Timer } from '../ports.ts';
 import type { ItemSource } from '../services/item-source.ts';
 import { doneWithin } from '../support/timers.ts';
+import { SLICE_MS } from '../transport/time-slices.ts';
 import type { FrameSink, FrameSource } from './exchange.ts';
 
 /** The clients of language models skip `[DONE]`, and fail at any other data that is not JSON. */

@@ -42,7 +42,10 @@ async function scenario(seed: number, concurrency?: number) {
     replicas.set(
       n,
       on(n)
-        .serve('users', hasExtra ? { get, extra: get } : { get }, { concurrency, ifServed: 'replace' })
+        .serve('users', hasExtra ? { get, extra: get } : { get }, {
+          concurrency,
+          ifServed: 'replace',
+        })
         .catch(() => undefined),
     );
   }
@@ -115,7 +118,10 @@ test.for(SEEDS)(
 
     sim.start();
     await sim.advance(30_000);
-    for (const n of NODES) await outcome(on(n).serve('users', { get: n === 4 ? fail : () => n }, { ifServed: 'replace' }));
+    for (const n of NODES)
+      await outcome(
+        on(n).serve('users', { get: n === 4 ? fail : () => n }, { ifServed: 'replace' }),
+      );
     await tally(24, () => users.ask('get'), 10);
     expect(await tally(9, () => users.ask('get'), 0)).toEqual({ 1: 3, 2: 3, 3: 3 });
   },

@@ -50,10 +50,14 @@ async function withBacklog(config: Partial<ClusterConfig> = {}) {
   const addEntitiesAndOwnMethod = async () => {
     const kind = defineKind({ name: 'carts', machine: createMachine({}) });
     await entities(first.cluster, kind, { store: memoryStore() }).create('c');
-    await first.cluster.actors.serve('shop', {
-      ...methodsOf('first'),
-      own: () => once(gate, 'open'),
-    }, { ifServed: 'replace' });
+    await first.cluster.actors.serve(
+      'shop',
+      {
+        ...methodsOf('first'),
+        own: () => once(gate, 'open'),
+      },
+      { ifServed: 'replace' },
+    );
   };
   const otherReplica = await serveOther();
   const shop = caller.cluster.actors.service('shop', { timeoutMs });
@@ -209,7 +213,9 @@ describe('when a replica joins while calls wait for a slot on another', () => {
     const keys = Array.from({ length: 10 }, (_, n) => `key ${n}`);
     const askAll = (method: string, id: number) =>
       Promise.all(
-        keys.map((key) => users.ask(method, `${key}: ${id}`, { by: { key }, timeoutMs: 2_000_000 })),
+        keys.map((key) =>
+          users.ask(method, `${key}: ${id}`, { by: { key }, timeoutMs: 2_000_000 }),
+        ),
       );
     askAll('add', 1).catch(() => {});
     await serve(3);

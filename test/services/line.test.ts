@@ -233,7 +233,8 @@ test('the calls in the line start the new methods once `serve` has replaced the 
   const reloads: Promise<unknown>[] = [];
   const { block, burst, cluster } = await blocking({
     work(id) {
-      if (id === 1) reloads.push(cluster.actors.serve('shop', { work: () => 'new' }, { ifServed: 'replace' }));
+      if (id === 1)
+        reloads.push(cluster.actors.serve('shop', { work: () => 'new' }, { ifServed: 'replace' }));
       block(MINUTE);
       return 'old';
     },
@@ -455,6 +456,10 @@ describe('when a node stops while a promise of `waitUntil` is pending', () => {
 test('`maxWaitMs: Infinity` does not limit the wait for a slot', async () => {
   const { burst, cluster } = await blocking({ work() {} });
   const options = { concurrency: 1, maxWaitMs: Number.POSITIVE_INFINITY };
-  await cluster.actors.serve('shop', { work: (id: number) => sleep(20, id) }, { ...options, ifServed: 'replace' });
+  await cluster.actors.serve(
+    'shop',
+    { work: (id: number) => sleep(20, id) },
+    { ...options, ifServed: 'replace' },
+  );
   expect(await burst(2, MINUTE)).toEqual([0, 1]);
 });

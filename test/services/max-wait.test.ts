@@ -10,7 +10,13 @@ async function world(replicas: number, maxWaitMs: ReplicaOptions['maxWaitMs']) {
   const serve = (at: number, options: ReplicaOptions = { maxWaitMs }) => {
     const work = (ms: number) => pause(ms).then(() => `n${at}`);
     const concurrency = { work: 1, other: 1 };
-    return outcome(on(at).serve('users', { work, other: work }, { concurrency, ifServed: 'replace', ...options }));
+    return outcome(
+      on(at).serve(
+        'users',
+        { work, other: work },
+        { concurrency, ifServed: 'replace', ...options },
+      ),
+    );
   };
   for (let at = 2; at < replicas + 2; at += 1) await serve(at);
   /** Resolves to the outcome, and to its time in tenths of a second. */

@@ -8,7 +8,13 @@ async function world() {
   const { on, outcome, pause, sim } = made;
   const serve = (at: number, more = {}, options = {}) => {
     const slow = () => pause(1_000).then(() => `n${at}`);
-    return outcome(on(at).serve('users', { who: () => `n${at}`, slow, ...more }, { ifServed: 'replace', ...options }));
+    return outcome(
+      on(at).serve(
+        'users',
+        { who: () => `n${at}`, slow, ...more },
+        { ifServed: 'replace', ...options },
+      ),
+    );
   };
   for (const at of [2, 3]) await serve(at, {}, { concurrency: { slow: 1 } });
   return { ...made, serve, node: sim.node('n2').cluster.getLocalNodeId() };

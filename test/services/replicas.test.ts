@@ -31,7 +31,9 @@ describe('`serve`', () => {
   test('keeps the present methods if their replacement is refused', async () => {
     const { on, outcome, users } = await simulated(1, { limits: { maxNames: 2 } });
     await outcome(on(1).serve('users', { get }));
-    expect((await outcome(on(1).serve('users', { get: fail, a: fail }, { ifServed: 'replace' }))).reason).toBe('full');
+    expect(
+      (await outcome(on(1).serve('users', { get: fail, a: fail }, { ifServed: 'replace' }))).reason,
+    ).toBe('full');
     expect(await outcome(users.ask('get'))).toBe('old');
   });
 

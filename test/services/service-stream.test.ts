@@ -108,7 +108,10 @@ describe('the items of a stream', () => {
     });
 
     test.each([
-      ['`Readable.from`', () => Readable.from([text, 'z'], { objectMode: false, encoding: 'utf8' })],
+      [
+        '`Readable.from`',
+        () => Readable.from([text, 'z'], { objectMode: false, encoding: 'utf8' }),
+      ],
       ['a Readable with an encoding', () => new PassThrough({ encoding: 'utf8' }).end(`${text}z`)],
     ])('are split between characters if %s has a larger string', async (_, get) => {
       const { items, end } = await (await streaming({ get }, config)).read('get');

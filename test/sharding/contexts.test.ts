@@ -34,7 +34,9 @@ test.each<readonly [string, ServerHandler]>([
   ['handler of serial keys', keyHandler(() => plain, { serial: true })],
   [
     'function of a key',
-    actorHandler(() => async (event) => work(Reflect.get(Object(event), 'type')), { cacheSize: 1_024 }),
+    actorHandler(() => async (event) => work(Reflect.get(Object(event), 'type')), {
+      cacheSize: 1_024,
+    }),
   ],
   ['server of a key', actorHandler(() => server as Server, { cacheSize: 1_024 })],
 ])(

@@ -53,7 +53,8 @@ test('messages queued for a serial `actorHandler` key do not block other keys', 
     },
     handleCast: () => null,
   };
-  const handler = actorHandler(() => server as Server, { cacheSize: 1_024,
+  const handler = actorHandler(() => server as Server, {
+    cacheSize: 1_024,
     serial: true,
     toEvent: (envelope, context) => ({ key: envelope.getHeader('x-clstr-key'), context }),
   });

@@ -180,15 +180,18 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
     test('with five nodes and 256 shards, the actor of each tenant keeps its own state and reports its errors', async () => {
       const add = message<{ readonly by: number }, { readonly sum: number }>('add');
       const { near, far, until } = await open();
-      const handler = actorHandler(() => {
-        let sum = 0;
-        return (event) => {
-          const { type, by } = event as { readonly type: string; readonly by: number };
-          if (type === 'fail') throw new RangeError('no such tenant');
-          sum += by;
-          return { sum };
-        };
-      }, { cacheSize: 1_024 });
+      const handler = actorHandler(
+        () => {
+          let sum = 0;
+          return (event) => {
+            const { type, by } = event as { readonly type: string; readonly by: number };
+            if (type === 'fail') throw new RangeError('no such tenant');
+            sum += by;
+            return { sum };
+          };
+        },
+        { cacheSize: 1_024 },
+      );
       const { nodes } = await createTestCluster(far, 5, 256, 'seed', handler);
       expect(nodes.map(({ nodeId }) => nodeId)).toEqual([
         ...['node-0', 'node-1', 'node-2', 'node-3', 'node-4'],
@@ -236,7 +239,8 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
         },
         handleCast: () => null,
       };
-      const handler = actorHandler(() => server as Server, { cacheSize: 1_024,
+      const handler = actorHandler(() => server as Server, {
+        cacheSize: 1_024,
         toEvent: ({ type, data }, context) => ({ type, to: Buffer.from(data).toString(), context }),
       });
       await createTestCluster(far, 3, 64, '', handler);
@@ -352,14 +356,18 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
 
     test('an actor answers in order, and a failed notify is reported to its sender', async () => {
       const { near, far, until } = await open();
-      const handler = actorHandler(() => {
-        let count = 0;
-        return (event) => {
-          if (Reflect.get(Object(event), 'type') === 'fail') throw new RangeError('no such thing');
-          count += 1;
-          return count;
-        };
-      }, { cacheSize: 1_024 });
+      const handler = actorHandler(
+        () => {
+          let count = 0;
+          return (event) => {
+            if (Reflect.get(Object(event), 'type') === 'fail')
+              throw new RangeError('no such thing');
+            count += 1;
+            return count;
+          };
+        },
+        { cacheSize: 1_024 },
+      );
       await createTestCluster(far, 3, 64, '', handler);
       const client = new Client({ transport: near, numShards: 64 });
       const failures: NotifyFailure[] = [];

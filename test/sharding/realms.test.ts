@@ -17,7 +17,10 @@ const bytes: Uint8Array = runInNewContext('Uint8Array.of(104, 105)');
 test.each<readonly [string, ServerHandler]>([
   ['the data', ({ data }) => data],
   ['an answer', () => bytes],
-  ['the answer of an actor', actorHandler(() => () => bytes, { cacheSize: 1_024, toEvent: () => null })],
+  [
+    'the answer of an actor',
+    actorHandler(() => () => bytes, { cacheSize: 1_024, toEvent: () => null }),
+  ],
 ])('%s may be a Uint8Array from another JavaScript realm', async (_, handler) => {
   expect(Buffer.from(await ask(handler, bytes)).toString()).toBe('hi');
 });

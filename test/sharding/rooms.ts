@@ -44,7 +44,12 @@ export const moving =
     options: Partial<ActorHandlerOptions> = {},
   ): HandlerOf =>
   (node) =>
-    actorHandler(() => behaviorOf(node), { cacheSize: 1_024, clock: node.clock, handOver: true, ...options });
+    actorHandler(() => behaviorOf(node), {
+      cacheSize: 1_024,
+      clock: node.clock,
+      handOver: true,
+      ...options,
+    });
 
 export async function rooms(
   handlerOf: HandlerOf,

@@ -61,14 +61,17 @@ test("a failed ask marks both the caller's span and the handler's span as errors
 
 test('a keyed request propagates the trace to the actor of the key', async () => {
   const { a, b, trail } = await startPair();
-  const handler = actorHandler(() => ({
-    init: () => null,
-    handleCall: () => {
-      work();
-      return [1, null];
-    },
-    handleCast: () => null,
-  }), { cacheSize: 1_024 });
+  const handler = actorHandler(
+    () => ({
+      init: () => null,
+      handleCall: () => {
+        work();
+        return [1, null];
+      },
+      handleCast: () => null,
+    }),
+    { cacheSize: 1_024 },
+  );
   const node = new Node({ transport: meshTransport(b.cluster), numShards: 8, handler });
   void node.run();
   await node.started;

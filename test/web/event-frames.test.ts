@@ -6,7 +6,8 @@ import { TestClock } from '../../src/testing/clock/clock.ts';
 import { EventFrames } from '../../src/web/event-frames.ts';
 
 const COMMENT = ':\n\n';
-const FAILED = 'event: failed\ndata: {"type":"error","errorText":"The stream has failed.","delivered":"maybe"}\n\n';
+const FAILED =
+  'event: failed\ndata: {"type":"error","errorText":"The stream has failed.","delivered":"maybe"}\n\n';
 
 function streamOf() {
   const clock = new TestClock();

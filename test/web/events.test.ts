@@ -15,7 +15,8 @@ import { LocalNode } from '../support/local-node.ts';
 import { serve } from './to-node.fixtures.ts';
 
 const END = 'event: end\ndata: [DONE]\n\n';
-const FAILED = 'event: failed\ndata: {"type":"error","errorText":"The stream has failed.","delivered":"yes"}\n\n';
+const FAILED =
+  'event: failed\ndata: {"type":"error","errorText":"The stream has failed.","delivered":"yes"}\n\n';
 const FAULT = new Error('the model has failed');
 
 async function* itemsOf(...items: unknown[]) {
@@ -128,7 +129,9 @@ describe.each(Object.entries(WAYS))('%s', (_, start) => {
 });
 
 test('the preset status 404 of Koa becomes 200', async () => {
-  const url = await serve((_, res) => sendEvents(Object.assign(res, { statusCode: 404 }), itemsOf()));
+  const url = await serve((_, res) =>
+    sendEvents(Object.assign(res, { statusCode: 404 }), itemsOf()),
+  );
   expect((await fetch(url)).status).toBe(200);
 });
 
@@ -214,7 +217,10 @@ describe('sendEvents', () => {
     const url = await serve((_, res) =>
       sendEvents(res.writeHead(200), itemsOf(FAULT), { onError }),
     );
-    expect([await (await fetch(url)).text(), onError.mock.calls]).toEqual([FAILED.replace('yes', 'maybe'), [[FAULT]]]);
+    expect([await (await fetch(url)).text(), onError.mock.calls]).toEqual([
+      FAILED.replace('yes', 'maybe'),
+      [[FAULT]],
+    ]);
   });
 
   test('answers HEAD with the headers, and ends the source without reading it', async () => {

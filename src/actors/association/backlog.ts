@@ -75,7 +75,14 @@ export class Backlog {
   #begin(from: Association, ask?: () => void): Entry {
     const last = this.#last;
     if (last?.messages instanceof Fifo) last.messages = this.#encode(last.messages);
-    this.#last = { from, bytes: 0, largest: 0, count: 0, messages: new Fifo(), ...(ask && { ask }) };
+    this.#last = {
+      from,
+      bytes: 0,
+      largest: 0,
+      count: 0,
+      messages: new Fifo(),
+      ...(ask && { ask }),
+    };
     this.#entries.push(this.#last);
     this.bytes += ENTRY_BYTES;
     return this.#last;
@@ -105,7 +112,8 @@ export class Backlog {
     const reader = new Reader(this.#foreign, () => 0);
     reader.begin(bytes, bytes.length + 1);
     const messages = new Fifo<{ readonly value: unknown }>();
-    while (!reader.isAtEnd && reader.number() === DATA.send) messages.push({ value: reader.value() });
+    while (!reader.isAtEnd && reader.number() === DATA.send)
+      messages.push({ value: reader.value() });
     return messages;
   }
 }

@@ -38,7 +38,13 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
   }
 
   /** Passes a sent message to its actor, now or later. */
-  deliver(number: number, actor: LocalActor, message: unknown, from: Association, bytes: number): void {
+  deliver(
+    number: number,
+    actor: LocalActor,
+    message: unknown,
+    from: Association,
+    bytes: number,
+  ): void {
     let backlog = this.#backlogOf(number);
     if (!backlog && this.#hasRoom(actor, bytes)) {
       this.#receive(number, actor, message, from);
@@ -95,7 +101,12 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
     return count < this.node.limits.maxMailbox && count * bytes < this.#fullBytes;
   }
 
-  #receive(number: number, actor: LocalActor | undefined, message: unknown, from: Association): void {
+  #receive(
+    number: number,
+    actor: LocalActor | undefined,
+    message: unknown,
+    from: Association,
+  ): void {
     const { deadLetters } = this.node;
     if (!actor) return deadLetters.undelivered('no_actor', number, from.nodeId, message);
     try {

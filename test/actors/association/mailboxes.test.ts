@@ -45,6 +45,17 @@ describe.each([
     expect([handled, letters]).toEqual([IDS, []]);
   });
 
+  test('finishes a burst before its node stops', async () => {
+    const { handled, letters, open, ref, sim } = await gated(kind, {}, on);
+    for (const id of IDS) ref.send({ id });
+    await sim.advance(1_000);
+    const stopped = sim.node(`n${on}`).cluster.stop();
+    await sim.advance(1_000);
+    open();
+    await sim.settle(stopped);
+    expect([handled.length, letters]).toEqual([25_000, []]);
+  });
+
   test('makes `send` throw while it is stuck, and loses no accepted message', async () => {
     const limits = { maxDataQueueBytes: 100_000 };
     const { handled, letters, open, ref, sim } = await gated(kind, limits, on);
@@ -105,7 +116,10 @@ test('if the bursts of many nodes exceed a mailbox together, the rest are dead l
   await sim.settle(on(1).register('rows', ref));
   await sim.advance(100);
   for (const sender of [1, 2, 3, 4, 5, 6, 7]) {
-    for (const id of IDS.slice(0, 95)) on(sender).whereis('rows')?.send({ id, text: 'x'.repeat(1_000) });
+    for (const id of IDS.slice(0, 95))
+      on(sender)
+        .whereis('rows')
+        ?.send({ id, text: 'x'.repeat(1_000) });
   }
   await sim.advance(1_000);
   expect(new Set(letters.map(({ reason }) => reason))).toEqual(new Set(['mailbox_full']));
@@ -129,7 +143,7 @@ describe('`notify`', () => {
     const gate = new Promise<void>((resolve) => {
       seen.open = resolve;
     });
-    const handle = () => gate.then(() => void (seen.count += 1));
+    const handle = () => gate.then(() => void seen.count++);
     const server = { init: () => 0, handleCast: handle, handleCall: () => [0, 0] };
     const handler =
       kind === 'actor'

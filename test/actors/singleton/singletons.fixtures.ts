@@ -41,7 +41,8 @@ export function site(options: SingletonOptions = {}, simulation: SimulationOptio
         });
       cluster.status$.subscribe(
         (status) =>
-          status === 'starting' && cluster.actors.singleton('clock', { handOver: false, ...options }).catch(() => {}),
+          status === 'starting' &&
+          cluster.actors.singleton('clock', { handOver: false, ...options }).catch(() => {}),
       );
       cluster.events$.subscribe((event) => {
         if (event.type === 'warning' && /SINGLETON|LOST|DRAIN|INTERNAL/.test(event.code))

@@ -49,7 +49,9 @@ test('if the replica is killed, the events end with `failed`, and a download bre
   const answer = await fetch(`${url}/answer?q=${LONG_PROMPT}`);
   const download = await fetch(`${url}/download?q=report`);
   ai.child.kill('SIGKILL');
-  expect(await answer.text()).toMatch(/^(data: "a"\n\n)+event: failed\ndata: \{"type":"error".*\n\n$/);
+  expect(await answer.text()).toMatch(
+    /^(data: "a"\n\n)+event: failed\ndata: \{"type":"error".*\n\n$/,
+  );
   await expect(download.text()).rejects.toThrow('terminated');
 });
 

@@ -96,13 +96,16 @@ test('a request without a key fails at a keyHandler with MissingKeyHeaderError',
 
 test('an actorHandler gives each key its own actor, which keeps its state', async () => {
   const { client } = await singleDepot(
-    actorHandler((locker) => {
-      let grams = 0;
-      return (parcel: { grams: number }) => {
-        grams += parcel.grams;
-        return { locker, grams };
-      };
-    }, { cacheSize: 1_024 }),
+    actorHandler(
+      (locker) => {
+        let grams = 0;
+        return (parcel: { grams: number }) => {
+          grams += parcel.grams;
+          return { locker, grams };
+        };
+      },
+      { cacheSize: 1_024 },
+    ),
   );
   const weigh = async (locker: string, grams: number) =>
     JSON.parse(textOf(await client.requestKey(locker, 'weigh', JSON.stringify({ grams }))));

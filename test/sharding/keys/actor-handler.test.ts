@@ -521,7 +521,9 @@ describe('the options of `actorHandler`:', () => {
     [{ cacheSize: undefined }, 'needs the option `cacheSize`'],
     [{ cacheSize: -1 }, 'cacheSize must be'],
   ])('the invalid options %o are refused', (options, text) => {
-    expect(thrownBy(() => actorHandler(() => counter, { cacheSize: 1_024, ...options }))).toMatchObject({
+    expect(
+      thrownBy(() => actorHandler(() => counter, { cacheSize: 1_024, ...options })),
+    ).toMatchObject({
       message: expect.stringContaining(text),
     });
   });

@@ -42,7 +42,10 @@ const chart = setup({
   },
 });
 
-async function setUp(options: Partial<ActorHandlerOptions> = {}, behavior: () => KeyBehavior = () => chart) {
+async function setUp(
+  options: Partial<ActorHandlerOptions> = {},
+  behavior: () => KeyBehavior = () => chart,
+) {
   const clock = new PatientClock();
   const transport = createMemoryTransport(onTestFinished, { clock });
   const failures: KeyFailure[] = [];
@@ -194,7 +197,9 @@ test('the inspector of a cluster sees the charts of keys, with their children', 
     nodeName: 'one',
     inspect: (event) => void events.push(event),
   });
-  const handler = actorHandler((key) => (key === 'own' ? createActor(chart) : chart), { cacheSize: 1_024 });
+  const handler = actorHandler((key) => (key === 'own' ? createActor(chart) : chart), {
+    cacheSize: 1_024,
+  });
   const transport = meshTransport(cluster);
   const node = new Node({ transport, numShards: 1, handler });
   void node.run();

@@ -71,7 +71,7 @@ async function running() {
   rooms(there, { name: 'boards', machine: room });
   there.actors.behaviors.register('clerk', room);
   await sim.settle(there.actors.serve('users', { add: () => 1 }));
-  await sim.settle(there.actors.singleton('clerk'));
+  await sim.settle(there.actors.singleton('clerk', { handOver: false }));
   const ref = await sim.settle(here.actors.spawn('clerk', { on: there.getLocalNodeId() }));
   const other = await sim.settle(there.actors.spawn('clerk'));
   const singleton = await sim.settle(here.actors.singleton('clerk'));

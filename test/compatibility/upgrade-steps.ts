@@ -19,6 +19,9 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
     /^import \{(.*) rooms \} from '(.*)\/entries\/sharding\.ts';/gm,
     "import {$1 } from '$2/sharding/index.ts'; import { rooms } from '$2/rooms/index.ts';",
   ],
+  [/\bactorHandler\(/g, '((of, given) => actorHandler(of, { cacheSize: 1_024, ...given }))('],
+  [/\.singleton(<[^()]*>)?\(([^,()]+)\)/g, '.singleton$1($2, { handOver: false })'],
+  [/\.singleton\(([^,()]+), \{ (minNodes[^,}]*)\}/g, '.singleton($1, { handOver: false, $2}'],
   // These internals have only been renamed.
   ['import { SERVICE } from', 'import { SYSTEM_ACTOR as SERVICE } from'],
   ['sendToService', 'sendToSystem'],

@@ -47,6 +47,17 @@ test("the application's own listener stays in charge, and is the only one", asyn
   expect(await run(code)).toEqual(['1', 'true', 7]);
 });
 
+test('the nodes of a process share one listener, which is removed when they have all stopped', async () => {
+  const code = `const other = createTestCluster();
+    await other.start({ nodeName: 'b', host: '127.0.0.1', port: 0, stopOnSignals: true });
+    for (const each of [other, cluster]) {
+      console.log(process.listenerCount('SIGTERM'));
+      await each.stop();
+    }
+    console.log(process.listenerCount('SIGTERM'));`;
+  expect(await run(code)).toEqual(['1', '1', 'stopped', '0', 0]);
+});
+
 test('with a listener of signal-exit, the node stops first, and then the hooks run', async () => {
   const code = `globalThis[Symbol.for('signal-exit emitter')] = { count: 1 };
     process.on('SIGTERM', function last() {

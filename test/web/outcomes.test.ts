@@ -31,7 +31,7 @@ const machine = setup({
 });
 const older = defineKind({ name: 'pads', machine });
 const newer = defineKind({ name: 'pads', machine, version: 2, migrate: { 1: {} } });
-const TOO_LARGE = 1_500_000;
+const LARGE = 1_500_000;
 
 /** The handler is on `n1`. `n2` starts later, with the next version. */
 async function open() {
@@ -73,11 +73,10 @@ async function open() {
   return { sim, pads, errors, client, settle, pad: client.entity('pads', 'p') };
 }
 
-test('an event or a creation whose resulting state is too large to read fails with `delivered: yes`', async () => {
+test('an event or a creation succeeds although its state exceeds one message', async () => {
   const { client, pad, settle } = await open();
-  const stored = { reason: 'failed', delivered: 'yes' };
-  expect(await settle(pad.ask({ type: 'fill', size: TOO_LARGE }))).toMatchObject(stored);
-  expect(await settle(client.entity('pads', 'q').create(TOO_LARGE))).toMatchObject(stored);
+  expect(await settle(pad.ask({ type: 'fill', size: LARGE }))).toBeUndefined();
+  expect(await settle(client.entity('pads', 'q').create(LARGE))).toBeUndefined();
 });
 
 test('an event that the rules have allowed for version 1 does not run if the entity has meanwhile moved to version 2', async () => {

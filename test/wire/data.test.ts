@@ -57,7 +57,7 @@ test("a tally, the peer's count of sent messages, is decoded in order with the d
   expect(read(bytes, journal)).toBe(null);
   expect(journal.heard).toEqual([
     ['tallied', 2 ** 40 + 3],
-    ['sent', 7, 'x'],
+    ['sent', 7, 'x', 2],
   ]);
 });
 
@@ -83,7 +83,7 @@ test('messages of every kind are decoded unchanged and in order', () => {
   });
   expect(read(bytes, journal)).toBe(null);
   expect(journal.heard).toEqual([
-    ['sent', 7, { a: 1 }],
+    ['sent', 7, { a: 1 }, 4],
     ['asked', 8, LARGE_ASK, 5_000, 'question', 9],
     ['replied', 65_536, undefined],
     ['failed', 3, ['timeout', 'maybe']],
@@ -99,7 +99,7 @@ test('nothing is delivered after the connection was closed in the middle of a re
     send(writer, 1, 'b');
   });
   expect(read(bytes, journal)).toBe(null);
-  expect(journal.heard).toEqual([['sent', 1, 'a']]);
+  expect(journal.heard).toEqual([['sent', 1, 'a', 2]]);
 });
 
 describe('a data record', () => {

@@ -61,10 +61,10 @@ test('a peer that keeps freezing gets the advice for a freeze, even if it was re
   expect(text).toContain('has restarted between the losses. Check whether its process is paused');
 });
 
-test('the advice for a peer that keeps restarting names `stopOnSignals`', () => {
+test('the advice for a peer that keeps restarting names SIGTERM', () => {
   const { lose } = counter();
   const [, , text] = [0, 1, 2].map((seconds) => lose(seconds, 'closed', `run ${seconds}`));
-  expect(text).toContain('`stopOnSignals: true`');
+  expect(text).toContain('end it with SIGTERM');
 });
 
 const report = (peer: string, count = 3) => {

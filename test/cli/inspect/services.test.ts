@@ -220,7 +220,7 @@ test('`doctor` sums the calls of a missing service or method over all callers, u
     { trouble: 'no_method', service: 'users', methods: ['remove'], count: 1, callers: ['web'] },
   ]);
   await good.cluster.actors.serve('mail', { send: () => {} });
-  await good.cluster.actors.serve('users', { remove: () => {} });
+  await good.cluster.actors.serve('users', { remove: () => {} }, { ifServed: 'replace' });
   await web.cluster.actors.service('users').waitFor('remove');
   expect((await run(web, 'doctor --strict')).code).toBe(0);
 });

@@ -1,7 +1,6 @@
 /** An actor that never reads, in a process with a heap of 256 MB that runs both nodes. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { run } from '../../../harness/child-process.mjs';
 
 const PROGRAM = `
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -41,7 +40,7 @@ test.each([
   { timeout: 120_000 },
   async (kind, message) => {
     const flags = ['--max-old-space-size=256', '--input-type=module', '--eval', PROGRAM];
-    const { stdout } = await promisify(execFile)(process.execPath, [...flags, kind, message]);
+    const { stdout } = await run(process.execPath, [...flags, kind, message]);
     expect(stdout).toBe('mailbox answers\n');
   },
 );

@@ -57,7 +57,7 @@ test.for([
   ([bytes, count]) => {
     const held = new HeldFrames(new TestClock());
     const frame = {
-      exchange: 0,
+      exchange: 1,
       shard: 1,
       type: 'x',
       data: new Uint8Array(bytes),

@@ -52,7 +52,7 @@ test('a request fails at once when the node that handles it is lost', async () =
 });
 
 test('stopping the cluster ends subscriptions and requests; after a restart it works again', async () => {
-  const { near, far } = await pair();
+  const { near, far } = await pair({ leaveTimeoutMs: 500 });
   const transport = meshTransport(near.cluster);
   await meshTransport(far.cluster).subscribeShard(7, never);
   const node = new Node({ transport, shards: [1, 2], handler: () => 'x' });

@@ -4,6 +4,8 @@ import { DEFAULT_TIMEOUT_MS } from './association/deadlines.ts';
 
 /** The share of the limit for which an open ask may delay a `terminate` or a `close`. */
 const ASKS_SHARE = 0.75;
+/** The share of the limit in which attempts start for work that may await their jobs. */
+const AWAITED_ATTEMPTS_SHARE = 0.6;
 
 export interface StopFacts {
   /** `leaveTimeoutMs`. */
@@ -25,6 +27,8 @@ export interface StopFacts {
 export interface StopDeadlines {
   /** No attempt of a step starts after this time, even if no other node serves its kind. */
   readonly attempts: number;
+  /** It replaces `attempts` while an HTTP request or a promise of `waitUntil` may await a job. */
+  readonly awaitedAttempts: number;
   /** Asks are refused from this time on, so that each accepted one has its default timeout. */
   readonly refusal: number;
   /** The asks that were open at the start delay `terminate` and `close` until then. */
@@ -56,6 +60,7 @@ export function stopDeadlines(facts: StopFacts): StopDeadlines {
   const askMs = Math.min(DEFAULT_TIMEOUT_MS, limitMs * ASKS_SHARE);
   const limit = from + limitMs;
   const attempts = limit - askMs;
+  const awaitedAttempts = Math.max(attempts, from + limitMs * AWAITED_ATTEMPTS_SHARE);
   const refusal = Math.max(attempts, from + handOverMs);
   const openAsks = hasHooks ? from + limitMs * ASKS_SHARE : limit;
   const acceptedAsks = Math.max(openAsks, Math.min(refusedAt, refusal) + askMs);
@@ -64,5 +69,17 @@ export function stopDeadlines(facts: StopFacts): StopDeadlines {
   const hooks = Math.max(work, handedOverAt) + halfClosingMs(limitMs);
   const states = Math.max(hooks, confirmedAt + askMs);
   const end = hooks + halfClosingMs(limitMs);
-  return { attempts, refusal, openAsks, acceptedAsks, limit, handOver, work, hooks, states, end };
+  return {
+    attempts,
+    refusal,
+    openAsks,
+    acceptedAsks,
+    limit,
+    handOver,
+    work,
+    hooks,
+    states,
+    end,
+    awaitedAttempts,
+  };
 }

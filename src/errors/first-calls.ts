@@ -7,6 +7,7 @@
 /** Null except during the synchronous start of an attempt. */
 let collected: unknown[] | null = null;
 let isCutOffByExit: ((error: unknown) => boolean) | null = null;
+let runningHooks = 0;
 /** The number of `ClusterError`s that this process has created. */
 export let errorCount = 0;
 const serials = new WeakMap<object, number>();
@@ -48,7 +49,7 @@ export function trackCall<T>(call: Promise<T>): Promise<T> {
   const errors = collected;
   if (errors === null && isCutOffByExit === null) return call;
   return call.catch((error: unknown) => {
-    if (isCutOffByExit?.(error)) return new Promise(() => {});
+    if (runningHooks === 0 && isCutOffByExit?.(error)) return new Promise(() => {});
     errors?.push(error);
     throw error;
   });
@@ -60,4 +61,11 @@ export function trackCall<T>(call: Promise<T>): Promise<T> {
  */
 export function holdCallsOnExit(isCutOff: (error: unknown) => boolean): void {
   isCutOffByExit = isCutOff;
+}
+
+/** Holds no call until the hook has ended, since it may handle the error by saving its data. */
+export function holdNoCallsDuring(hook: Promise<unknown>): void {
+  runningHooks += 1;
+  const ended = () => void runningHooks--;
+  hook.then(ended, ended);
 }

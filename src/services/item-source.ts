@@ -56,7 +56,7 @@ export function sourceOf(result: unknown): ItemSource {
 
 /**
  * The items of a Readable in object mode are records, which must stay whole. The exception is
- * `Readable.from(buffer)`, whose only item is split.
+ * `Readable.from` of one buffer or string, whose only item is split.
  */
 function recordsOf({ next, close }: ItemSource): ItemSource {
   let count = 0;
@@ -64,7 +64,7 @@ function recordsOf({ next, close }: ItemSource): ItemSource {
   const pieces = splittable({ next: () => ({ done: true, value: undefined }), close });
   const split = (item: unknown) => {
     if (replaced === pieces.next) return pieces.split?.(item) === true;
-    if (count > 1 || !isBytes(item)) return false;
+    if (count > 1 || (typeof item !== 'string' && !isBytes(item))) return false;
     replaced = async () => {
       // If another record follows, this one is returned again, and then refused.
       if (!(await next()).done) return { value: item };

@@ -32,8 +32,12 @@ interface KeyCalls {
   /** The number of calls that have not settled. */
   count: number;
   readonly sent: Set<SentCalls>;
-  /** The calls that wait in this node, oldest first. */
-  readonly waiting: KeyedCall[];
+  /** The calls that wait in this node, by method, and oldest first. */
+  readonly waiting: Map<string, KeyedCall[]>;
+}
+
+function wakeOldest({ waiting }: KeyCalls): void {
+  for (const [oldest] of waiting.values()) oldest?.wake?.();
 }
 
 const orders = new WeakMap<ActorNode, Map<string, KeyOrder>>();
@@ -49,6 +53,8 @@ export class KeyOrder {
   /** Numbers the calls and their sends. */
   sequence = 0;
   waitingCount = 0;
+  /** For each method, those that do not share its slots, according to the latest answer. */
+  readonly unrelated = new Map<string, readonly unknown[]>();
   /** The replicas among which the last call has chosen. */
   #replicas: readonly Ref[] = [];
   #ungrouped: KeyedCall[] = [];
@@ -101,7 +107,7 @@ export class KeyOrder {
     this.#questions.set(name, question);
     let timer: Timer = null;
     const wake = () => {
-      for (const { waiting } of question.keys ?? []) waiting[0]?.wake?.();
+      for (const calls of question.keys ?? []) wakeOldest(calls);
     };
     const watch = () => {
       if (host.isSuspect(nodeId)) wake();
@@ -109,8 +115,9 @@ export class KeyOrder {
     };
     watch();
     const peer = refHost.associationTo(nodeId, uid);
-    peer.callSystem(['calls.started', number, method], FIXED.maxTimerMs, () => {
+    peer.callSystem(['calls.started', number, method], FIXED.maxTimerMs, (unrelated) => {
       ports.clock.clearTimeout(timer);
+      if (Array.isArray(unrelated)) this.unrelated.set(method, unrelated);
       // Calls that came back just before the answer must first notice that, in their microtasks.
       ports.clock.afterPoll(() => {
         this.#questions.delete(name);
@@ -156,7 +163,7 @@ export class KeyedCall {
   /** Adds the call to the `KeyCalls` of its key. */
   group(): void {
     const { keys } = this.#order;
-    this.#calls = keys.get(this.#key) ?? { count: 0, sent: new Set(), waiting: [] };
+    this.#calls = keys.get(this.#key) ?? { count: 0, sent: new Set(), waiting: new Map() };
     this.#calls.count += 1;
     keys.set(this.#key, this.#calls);
     if (this.#replica) this.sendTo(this.#replica);
@@ -165,12 +172,16 @@ export class KeyedCall {
   mustWait(replica: Ref): boolean {
     const calls = this.#calls;
     if (!calls) return false;
-    if (calls.waiting[0] && calls.waiting[0].position < this.position) return true;
+    const follows = (method: string) =>
+      (calls.waiting.get(method)?.[0]?.position ?? Infinity) < this.position;
+    if (follows(this.#method)) return true;
     for (const sent of calls.sent) {
       const question = sent.replica.equals(replica) ? undefined : this.#openQuestion(sent);
       if (question?.keys?.add(calls)) return true;
     }
-    return false;
+    // A call of an unrelated method may wait for a slot whose holder awaits this call.
+    const unrelated = this.#order.unrelated.get(this.#method);
+    return [...calls.waiting.keys()].some((each) => follows(each) && !unrelated?.includes(each));
   }
 
   /** Undefined if the calls are later ones, have started, or are on a node that may be frozen. */
@@ -194,7 +205,8 @@ export class KeyedCall {
     const { limits, ports } = this.#order.node;
     if (this.#order.waitingCount >= limits.maxPendingAsks)
       throw new OverloadedError(choose().nodeId, 'asks');
-    const waiting = this.#calls?.waiting ?? [];
+    const waiting = this.#calls?.waiting.get(this.#method) ?? [];
+    this.#calls?.waiting.set(this.#method, waiting);
     waiting.splice(waiting.findLastIndex(({ position }) => position < this.position) + 1, 0, this);
     this.#order.waitingCount += 1;
     this.wake = () => {};
@@ -249,14 +261,15 @@ export class KeyedCall {
     this.#sent.pending.delete(this);
     if (this.#sent.pending.size === 0) this.#calls?.sent.delete(this.#sent);
     this.#sent = undefined;
-    this.#calls?.waiting[0]?.wake?.();
+    if (this.#calls) wakeOldest(this.#calls);
   }
 
-  #stopWaiting({ waiting }: KeyCalls): void {
-    if (!this.wake) return;
+  #stopWaiting(calls: KeyCalls): void {
+    const waiting = calls.waiting.get(this.#method);
+    if (!this.wake || !waiting) return;
     waiting.splice(waiting.indexOf(this), 1);
     this.#order.waitingCount -= 1;
     this.wake = undefined;
-    waiting[0]?.wake?.();
+    wakeOldest(calls);
   }
 }

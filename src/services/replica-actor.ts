@@ -91,6 +91,12 @@ export class ReplicaActor implements LocalActor, CallHost {
     return false;
   }
 
+  unrelatedMethods(method: unknown): string[] {
+    const served = typeof method === 'string' ? this.methods.get(method) : undefined;
+    const others = [...this.methods].filter(([, { slots }]) => served && slots !== served.slots);
+    return others.map(([name]) => name);
+  }
+
   hasFullMailbox(method: string): boolean {
     const { maxMailbox } = this.node.limits;
     return this.#running.all.length >= maxMailbox && this.#running.countOf(method) >= maxMailbox;

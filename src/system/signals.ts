@@ -15,9 +15,10 @@ const NPM_ADVICE =
 const LONGER_ADVICE = 'To wait longer, raise `leaveTimeoutMs`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
- * see the other's listener and leave it to that one to exit the process.
+ * see the other's listener and leave it to that one to exit the process. Raise its number with each
+ * change of `SignalledNode`.
  */
-const SHARED = Symbol.for('chartmesh.signals');
+const SHARED = Symbol.for('chartmesh.signals.2');
 
 type Signal = NodeJS.Signals;
 

@@ -23,5 +23,13 @@ const CASES: [string, Partial<StopFacts>, number[]][] = [
 ];
 
 test.for(CASES)('the deadlines of a stop with %s', ([, facts, expected]) => {
-  expect(Object.values(stopDeadlines({ ...DEFAULTS, ...facts }))).toEqual(expected);
+  const { awaitedAttempts: _, ...deadlines } = stopDeadlines({ ...DEFAULTS, ...facts });
+  expect(Object.values(deadlines)).toEqual(expected);
+});
+
+test.for([
+  [7_000, 4_200],
+  [25_000, 20_000],
+])('with a limit of %i ms, attempts that a request may await start for %i ms', ([limitMs, ms]) => {
+  expect(stopDeadlines({ ...DEFAULTS, limitMs: Number(limitMs) }).awaitedAttempts).toBe(ms);
 });

@@ -157,3 +157,29 @@ test('a stop outlasts its limit for as long as the arrival of rooms is being con
   await sim.advance(10_000);
   expect(await sim.settle(Promise.resolve(boards?.list()))).toHaveLength(60);
 });
+
+test('the only server of a kind keeps starting the steps of a job that `waitUntil` awaits', async () => {
+  const { sim, node, log, work, stop } = await site();
+  const machine = sequence()
+    .step('first', () => work('first', 3_000))
+    .step('second', () => work('second', 1_000))
+    .done();
+  const jobs = entities(node.cluster, defineKind({ name: 'jobs', machine }), { store: sim.store });
+  await sim.settle(jobs.create('j'));
+  node.cluster.waitUntil(jobs.get('j').result());
+  await sim.settle(stop());
+  expect(log).toEqual(['first', 'second']);
+});
+
+test('the handler of a sent message can still ask a server, whose `terminate` follows', async () => {
+  const { sim, actorsOf, log, work, stop } = await site();
+  const actors = actorsOf('n2');
+  const terminate = () => void log.push('terminate');
+  const handleCall = () => [log.push('asked'), 0] as const;
+  actors.behaviors.register('pool', { init: () => 0, handleCall, handleCast: () => 0, terminate });
+  const pool = await sim.settle(actors.spawn('pool'));
+  actors.behaviors.register('handler', () => work('slept', 400).then(() => pool.ask('query')));
+  (await sim.settle(actors.spawn('handler'))).send('go');
+  await sim.settle(stop());
+  expect(log).toEqual(['slept', 'asked', 'terminate']);
+});

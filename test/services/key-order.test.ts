@@ -246,3 +246,24 @@ describe('when a replica joins while calls wait for a slot on another', () => {
     expect(sim.node('n1').cluster.getConnectedNodes()).toHaveLength(2);
   });
 });
+
+test('a method that holds a slot can call another method with its key while a replica joins', async () => {
+  const { on, sim } = await simulated(2);
+  const serve = (node: number) => {
+    const update = async (key: string) => {
+      await new Promise<void>((resolve) => sim.clock.setTimeout(resolve, 50));
+      return on(node).service('accounts').ask('read', key, { by: { key } });
+    };
+    const methods = { update, read: (key: string) => key };
+    return sim.settle(on(node).serve('accounts', methods, { concurrency: { update: 1 } }));
+  };
+  const keys = [...'abcdefgh'];
+  const round = () =>
+    keys.map((key) => on(1).service('accounts').ask('update', key, { by: { key } }));
+  await serve(1);
+  const earlier = [...round(), ...round()];
+  await serve(2);
+  expect(await sim.settle(Promise.all([...earlier, ...round()]))).toEqual(
+    [keys, keys, keys].flat(),
+  );
+});

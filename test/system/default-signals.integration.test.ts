@@ -88,6 +88,42 @@ test.for([
   },
 );
 
+test('a call from before the signal stays pending too, so a script records no failure', async () => {
+  const code = `await cluster.actors.serve('rows', { hang: () => new Promise(() => {}) });
+    setTimeout(signal, 50);
+    await cluster.actors.service('rows').ask('hang').catch(() => console.log('failed'));`;
+  expect(await run(code, { config: 'leaveTimeoutMs: 200' })).toEqual(['stopped', 'SIGTERM']);
+});
+
+test("a key's `close` gets the errors of its own requests", async () => {
+  const code = `const { Client, keyHandler, meshTransport, message, Node } = await import('chartmesh/sharding');
+    const place = { transport: meshTransport(cluster), numShards: 4 };
+    const add = (key) => new Client(place).key(key).request(message('add'), {});
+    const close = () => add('total').catch(() => console.log('saved'));
+    const node = new Node({ ...place, handler: keyHandler(() => ({ handle: () => {}, close })) });
+    node.run();
+    await node.started;
+    await add('k');
+    signal();`;
+  expect(await run(code)).toEqual(['saved', 'stopped', 'SIGTERM']);
+});
+
+test('an HTTP request can finish reading a stream that has no timeout', async () => {
+  const code = `const { createServer } = await import('node:http');
+    await peer.actors.serve('rows', { async *all() { for (const row of [1, 2, 3]) yield sleep(300, row); } });
+    await cluster.actors.service('rows').waitFor('all');
+    const server = createServer(async (_, response) => {
+      for await (const row of cluster.actors.service('rows').stream('all', null, { timeoutMs: Infinity })) {
+        console.log(String(row));
+        if (row === 1) signal();
+      }
+      response.end();
+    }).listen(0, '127.0.0.1', () => fetch('http://127.0.0.1:' + server.address().port));`;
+  const peer = `const peer = createTestCluster();
+    await peer.start({ nodeName: 'b', host: '127.0.0.1', port: 0, seeds: [cluster.getLocalNodeId()], stopOnSignals: false });`;
+  expect(await run(peer + code)).toEqual(['1', '2', '3', 'stopped', 'SIGTERM']);
+});
+
 test('an HTTP request and a call share the limit, and `ready` holds for that request', async () => {
   const code = `const { createServer } = await import('node:http');
     await cluster.actors.serve('rows', { hang: () => new Promise(() => {}) });

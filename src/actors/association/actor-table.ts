@@ -103,6 +103,8 @@ export interface LocalActor {
   isBackedUp?(): boolean;
   /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */
   awaitsSlot?(asks: object, method: unknown, time: number): boolean;
+  /** The methods of a replica that do not share this method's slots. */
+  unrelatedMethods?(method: unknown): string[];
   /** True while the actor has a pending delayed event or promise. */
   isWaiting?(): boolean;
   /** True if the actor handles one message at a time, so that asking itself would deadlock. */

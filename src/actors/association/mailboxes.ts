@@ -4,6 +4,7 @@
  */
 import { FIXED } from '../../limits.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
+import { Fifo } from '../../node/session/fifo.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { isActorNumber, type LocalActor } from './actor-table.ts';
 import type { Association } from './association.ts';
@@ -22,6 +23,8 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
   readonly #backlogs = new Map<number, Backlog>();
   /** For each node, the actors that were reported to it as full. */
   readonly #reported = new Map<Association, Set<number>>();
+  /** The sizes of each actor's latest messages, as many as it has not finished handling. */
+  readonly #recent = new WeakMap<LocalActor, { readonly sizes: Fifo<number>; bytes: number }>();
   readonly #poll = pauseBefore(() => this.#refill(), this.node.ports.clock, POLL_MS);
   readonly #fullBytes = FIXED.fullMailboxFactor * this.node.limits.maxDataQueueBytes;
   #hasWarned = false;
@@ -46,7 +49,7 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
     bytes: number,
   ): void {
     let backlog = this.#backlogOf(number);
-    if (!backlog && this.#hasRoom(actor, bytes)) {
+    if (!backlog && this.#reserve(actor, bytes)) {
       this.#receive(number, actor, message, from);
       if (actor.isBackedUp?.()) this.#report(number, from);
       return;
@@ -94,11 +97,18 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
     return this.#backlogs.size > 0 ? this.#backlogs.get(number) : undefined;
   }
 
-  /** It estimates the size of the mailbox from the new message, which needs no bookkeeping. */
-  #hasRoom(actor: LocalActor | undefined, bytes: number): boolean {
+  /** Returns whether the mailbox has room for a message of this size, and if so, counts it. */
+  #reserve(actor: LocalActor | undefined, bytes: number): boolean {
     const count = actor?.mailboxLength?.() ?? 0;
-    if (count === 0 || this.node.host.isMailboxGiven) return true;
-    return count < this.node.limits.maxMailbox && count * bytes < this.#fullBytes;
+    if (!actor || count === 0 || this.node.host.isMailboxGiven) return true;
+    const recent = this.#recent.get(actor) ?? { sizes: new Fifo<number>(), bytes: 0 };
+    this.#recent.set(actor, recent);
+    const unfinished = actor.unfinishedSends?.() ?? 0;
+    while (recent.sizes.length > unfinished) recent.bytes -= recent.sizes.shift() ?? 0;
+    if (count >= this.node.limits.maxMailbox || recent.bytes >= this.#fullBytes) return false;
+    recent.sizes.push(bytes);
+    recent.bytes += bytes;
+    return true;
   }
 
   #receive(
@@ -143,7 +153,7 @@ export class Mailboxes extends NodePart<MailboxesHost> implements SystemPart {
       // The count is limited, so that a quick actor does not hold the event loop.
       for (let left = limits.maxMailbox; left > 0; left -= 1) {
         const { nextBytes } = backlog;
-        if (nextBytes === undefined || !this.#hasRoom(table.get(number), nextBytes)) break;
+        if (nextBytes === undefined || !this.#reserve(table.get(number), nextBytes)) break;
         backlog.takeNext(receive);
       }
       if (backlog.bytes === 0) this.#backlogs.delete(number);

@@ -47,6 +47,8 @@ export class Slots<T extends Worker> {
   readonly #resuming = new Set<T>();
   /** Bytes of all waiting and parked workers. */
   #waitingBytes = 0;
+  /** The one-way messages among them, unless they count as requests. */
+  #waitingNotifies = 0;
   /** Started workers, with or without a slot at the moment. */
   working = 0;
   /** Slots lent by workers that wait for their own requests. */
@@ -61,7 +63,7 @@ export class Slots<T extends Worker> {
 
   /** Returns false when the queue is full. */
   admit(worker: T): boolean {
-    const { shard, bytes } = worker;
+    const { shard } = worker;
     const hasSlot = this.#shardSlots.hasRoom(shard);
     const isNext =
       hasSlot && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots() > 0;
@@ -77,7 +79,7 @@ export class Slots<T extends Worker> {
       return true;
     }
     this.waiting.add(worker);
-    this.#waitingBytes += bytes;
+    this.#count(worker, 1);
     if (hasSlot) {
       this.#shardSlots.take(shard);
       this.#ready.add(worker);
@@ -88,7 +90,7 @@ export class Slots<T extends Worker> {
   /** Removes a worker from the queue. */
   removeWaiting(worker: T): void {
     if (!this.waiting.delete(worker)) return;
-    this.#waitingBytes -= worker.bytes;
+    this.#count(worker, -1);
     if (this.#ready.delete(worker)) this.#releaseShardSlot(worker);
     else this.#shardSlots.dequeue(worker);
   }
@@ -116,7 +118,7 @@ export class Slots<T extends Worker> {
   /** Frees the slot of a worker that awaits the turn of its key. The worker counts as waiting. */
   park(worker: T): void {
     this.parked.add(worker);
-    this.#waitingBytes += worker.bytes;
+    this.#count(worker, 1);
     this.lend(worker);
   }
 
@@ -133,7 +135,7 @@ export class Slots<T extends Worker> {
   /** Removes a parked worker that gives up. It holds a slot again, so call `release` later. */
   unpark(worker: T): void {
     this.parked.delete(worker);
-    this.#waitingBytes -= worker.bytes;
+    this.#count(worker, -1);
     if (this.#resuming.delete(worker)) this.#lent -= 1;
     else {
       this.#shardSlots.dequeue(worker);
@@ -160,7 +162,7 @@ export class Slots<T extends Worker> {
       if (this.#freeSlots() <= 0) break;
       this.#resuming.delete(next);
       this.parked.delete(next);
-      this.#waitingBytes -= next.bytes;
+      this.#count(next, -1);
       this.#lent -= 1;
       next.resumed();
     }
@@ -172,7 +174,7 @@ export class Slots<T extends Worker> {
       if (this.#freeSlots() <= 0 || this.#resuming.size > 0) break;
       this.#ready.delete(next);
       this.waiting.delete(next);
-      this.#waitingBytes -= next.bytes;
+      this.#count(next, -1);
       this.working += 1;
       next.start(true);
     }
@@ -191,9 +193,18 @@ export class Slots<T extends Worker> {
 
   #canWait({ bytes, isNotify }: T): boolean {
     const { countsNotifies, maxWaitingRequests, maxWaitingBytes } = this.#limits;
-    const maxCount = isNotify && !countsNotifies ? SHARDING.maxWaitingNotifies : maxWaitingRequests;
-    if (this.waiting.size + this.parked.size >= maxCount) return false;
+    const count = this.waiting.size + this.parked.size;
+    const isFull =
+      isNotify && !countsNotifies
+        ? count >= SHARDING.maxWaitingNotifies
+        : count - this.#waitingNotifies >= maxWaitingRequests;
+    if (isFull) return false;
     return this.#waitingBytes + bytes <= maxWaitingBytes;
+  }
+
+  #count({ bytes, isNotify }: T, change: 1 | -1): void {
+    this.#waitingBytes += change * bytes;
+    if (isNotify && !this.#limits.countsNotifies) this.#waitingNotifies += change;
   }
 
   #releaseShardSlot({ shard }: T): void {

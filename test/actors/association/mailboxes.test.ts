@@ -133,6 +133,20 @@ test('a `maxMailbox` that the application has set drops the messages beyond it',
   expect(letters).toHaveLength(15_000);
 });
 
+test('asks that wait for a large message do not keep it out of the mailbox', async () => {
+  const { on, sim } = await simulated(2);
+  const waiting: ((text: string) => void)[] = [];
+  on(1).behaviors.register('draft', (text: string | null) => {
+    if (text === null) return new Promise((resolve) => waiting.push(resolve));
+    for (const resolve of waiting) resolve('changed');
+  });
+  const draft = await sim.settle(on(1).spawn('draft'));
+  const polls = Promise.all(IDS.slice(0, 1_000).map(() => draft.ask(null)));
+  await sim.advance(100);
+  draft.send('x'.repeat(400_000));
+  expect(new Set(await sim.settle(polls))).toEqual(new Set(['changed']));
+});
+
 describe('`notify`', () => {
   const row = message<{ id: number }>('row');
 
@@ -154,7 +168,7 @@ describe('`notify`', () => {
     await sim.settle(node.started);
     const client = new Client({ transport: meshTransport(sim.node('n1').cluster), numShards: 4 });
     await sim.advance(1_000);
-    return { seen, send: (id: number) => client.key('k').notify(row, { id }), sim };
+    return { client, seen, send: (id: number) => client.key('k').notify(row, { id }), sim };
   }
 
   test.each(['handler', 'serial key', 'actor'])('delivers a whole burst to a %s', async (kind) => {
@@ -164,6 +178,18 @@ describe('`notify`', () => {
     seen.open();
     await sim.advance(1_000);
     expect(seen.count).toBe(25_000);
+  });
+
+  test('does not use up the places of requests', async () => {
+    const { client, seen, send, sim } = await notified('serial key');
+    for (const id of IDS) send(id);
+    await sim.advance(1_000);
+    const requests = Promise.all([1, 2].map((id) => client.key('quiet').request(row, { id })));
+    await sim.advance(100);
+    seen.open();
+    await sim.settle(requests);
+    await sim.advance(1_000);
+    expect(seen.count).toBe(25_002);
   });
 
   test('throws while 50,000 messages wait for their handler, and works again afterwards', async () => {

@@ -66,6 +66,9 @@ const CHANGED_INTERNALS: Lists = {
   'a frame with a state must have its `serial`': [
     'sharding/carriers/mesh/move-frames.test.ts > invalid shard hand-over messages',
   ],
+  'a string in an envelope becomes a plain `Uint8Array`, as its type says': [
+    'sharding/envelope/envelope.test.ts > an envelope is stamped with a creation time only once',
+  ],
   '`writeNotice` always writes `extras`': [
     'sharding/carriers/mesh/notice.test.ts > the notice in which a node announces its shards is run-length encoded',
   ],
@@ -75,6 +78,40 @@ const WARNINGS = 'api/config/warnings.test.ts > warnings at start for the option
 
 /** Tests that expect something that the changelog lists as removed or corrected. */
 const EXEMPTIONS: Lists = {
+  'A stop has one limit of 7 s, which the handlers of sent messages and steps share': [
+    'actors/refs/messages.test.ts > when a node has stopped pending asks',
+    'actors/refs/messages.test.ts > when a node has stopped `replyTo.signal`',
+    'actors/running/unfinished-sends.test.ts > a stop counts the',
+    'actors/singleton/singletons.test.ts > `stop` fails a pending ask',
+    'api/orderly-stop.test.ts > when a node stops, the `terminate` callback of a server still has time',
+    'api/orderly-stop.test.ts > when a node stops, the `terminate` callback of a server is cut off',
+    'api/stop-with-hand-over.test.ts > stuck asks delay `stop`',
+    'durable/entities/step-hand-over.test.ts > a stopping node reports the attempt that it aborts',
+    'sharding/carriers/mesh/runs.test.ts > stopping the cluster ends subscriptions and requests',
+    'sharding/moves.test.ts > a graceful stop of a node ends within `leaveTimeoutMs`',
+    'testing/simulation/simulation.test.ts > a simulation waits on disposal',
+  ],
+  'A call that a stop cuts off fails as `stopped`, and a signal needs no option': [
+    'api/orderly-stop.test.ts > while a node stops gracefully unanswered asks are cut off',
+    'api/reports/flaps.test.ts > the advice for a peer that keeps restarting names `stopOnSignals`',
+  ],
+  'The next owner of a key waits for its `close`': [
+    'sharding/moves.test.ts > the next owner of a shard waits two seconds for a handler whose `close` hangs',
+    'sharding/moves.test.ts > a slow `close` on the former owner',
+  ],
+  'Bursts and large states are delivered whole': [
+    'sharding/carriers/mesh/move-frames.test.ts > with requests of 0 bytes',
+    'sharding/keys/key-moves.test.ts > with `handOver`, a state that cannot move is reported as lost and starts afresh, with a cause that contains: larger',
+    'web/outcomes.test.ts > an event or a creation whose resulting state is too large to read',
+  ],
+  'The event `failed` has data': [
+    'web/event-frames.test.ts > without a first item, the response begins after a second',
+    'web/event-frames.test.ts > a stream whose response nobody begins to read is ended after 30 s',
+    ...['sendEvents', 'eventResponse', 'eventResponse in Fastify'].map(
+      (way) => `web/events.test.ts > ${way} ends with \`failed\``,
+    ),
+    'web/events.test.ts > sendEvents turns an early failure into `failed`',
+  ],
   'A placeholder as the secret, and `tls: true` without one, are refused': [
     ...['"$', '["sixteen bytes ok","\\"$', '"%', '"{{'].map(
       (secret) => `${WARNINGS}{"clusterSecret":${secret}`,

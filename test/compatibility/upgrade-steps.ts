@@ -2,6 +2,7 @@
  * Applies the upgrade steps of the changelog to the last release's tests, examples and recipes.
  * Unlike an exemption, that keeps all their checks. Empty these lists after a release.
  */
+import { readFileSync } from 'node:fs';
 
 /** Each pair has a part of a released source file, and what replaces it. */
 const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
@@ -20,11 +21,17 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
     "import {$1 } from '$2/sharding/index.ts'; import { rooms } from '$2/rooms/index.ts';",
   ],
   [/\bactorHandler\(/g, '((of, given) => actorHandler(of, { cacheSize: 1_024, ...given }))('],
-  [/\.singleton(<[^()]*>)?\(([^,()]+)\)/g, '.singleton$1($2, { handOver: false })'],
-  [/\.singleton\(([^,()]+), \{ (minNodes[^,}]*)\}/g, '.singleton($1, { handOver: false, $2}'],
+  ['actorHandler, [create, { idleMs', 'actorHandler, [create, { cacheSize: 1, idleMs'],
+  ["singleton('clock', options)", "singleton('clock', { handOver: false, ...options })"],
+  ["[actors.singleton('room'),", "[actors.singleton('room', { handOver: false }),"],
+  [
+    "serve('users', { remove: () => {} })",
+    "serve('users', { remove: () => {} }, { ifServed: 'replace' })",
+  ],
   // These internals have only been renamed.
   ['import { SERVICE } from', 'import { SYSTEM_ACTOR as SERVICE } from'],
   ['sendToService', 'sendToSystem'],
+  ['stopOnSignals: (_stop, announce) =>', 'stopOnSignals: ({ announce }) =>'],
   ["{ pause } from '../../../src/durable/support/", "{ pause } from '../../../src/support/"],
 ];
 
@@ -49,6 +56,11 @@ export const ADDED_FILES: Readonly<Record<string, string>> = {
       const kind = durable.defineKind({ input: (key) => ({ key }), ...options });
       return durable.entities(cluster, kind, { store });
     }`,
+  // The internal host of a node's parts has gained a field.
+  'test/actors/part-host.ts': readFileSync(
+    new URL('../actors/part-host.ts', import.meta.url),
+    'utf8',
+  ),
   // A shared fixture imports these internals, and passes them to code that no longer reads them.
   'src/durable/compat/policies.ts': 'export const [KIND_POLICIES, LEGACY_POLICIES] = [{}, {}];',
 };

@@ -12,6 +12,9 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const NPM_ADVICE =
   'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
   'and not through `npm` or `npx`.';
+const UNSTOPPED =
+  'chartmesh: the process exits before its node has stopped, so its rooms and actors are lost, and ' +
+  'its running steps are repeated. In your signal listener, await `Cluster.stop()` before the exit.';
 const LONGER_ADVICE = 'To wait longer, raise `leaveTimeoutMs`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
@@ -109,7 +112,10 @@ class Shutdown {
     const endsProcess = process.listenerCount(signal) - signalExitListeners() <= 1;
     const nodes = [...this.nodes].filter(({ isImplicit }) => endsProcess || !isImplicit);
     // Step aside before the other listeners run, since some end the process only if they are alone.
-    if (nodes.length === 0) return void process.off(signal, this.#listener);
+    if (nodes.length === 0) {
+      process.once('exit', () => this.#haveWork() && printToStderr(UNSTOPPED));
+      return void process.off(signal, this.#listener);
+    }
     const beganAt = systemClock.now();
     this.beganAt = beganAt;
     this.endsProcess = endsProcess;

@@ -47,6 +47,15 @@ test("the application's own listener stays in charge, and is the only one", asyn
   expect(await run(code)).toEqual(['1', 'true', 7]);
 });
 
+test("an exit in the application's own listener is reported if it loses actors", async () => {
+  const code = `cluster.actors.behaviors.register('counter', () => 1);
+    await cluster.actors.spawn('counter');
+    process.stderr.write = (text) => process.stdout.write(text.slice(0, 57));
+    process.on('SIGTERM', () => process.exit(0));
+    signal();`;
+  expect(await run(code)).toEqual(['chartmesh: the process exits before its node has stopped,', 0]);
+});
+
 test('the nodes of a process share one listener, which is removed when they have all stopped', async () => {
   const code = `const other = createTestCluster();
     await other.start({ nodeName: 'b', host: '127.0.0.1', port: 0, stopOnSignals: true });

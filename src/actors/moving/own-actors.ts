@@ -3,7 +3,7 @@
  * itself restores only references to a direct child, and only in the objects and arrays of a
  * context.
  */
-import type { AnyActorRef } from 'xstate';
+import type { AnyActor, AnyActorRef } from 'xstate';
 import { isCollection, Walk } from '../../codec/walk.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { MOVES } from '../../limits/moves.ts';
@@ -45,6 +45,30 @@ export function actorAt(root: AnyActorRef, path: Path): AnyActorRef | undefined 
   return actor;
 }
 
+/** XState visits each byte in a context that it persists, but does not see a private field. */
+class HiddenBytes {
+  readonly #bytes: unknown;
+
+  constructor(bytes: unknown) {
+    this.#bytes = bytes;
+  }
+
+  get bytes(): unknown {
+    return this.#bytes;
+  }
+}
+
+/** The actor's persisted snapshot, which must then pass through `ReferenceWriter`. */
+export function persistedQuickly(actor: AnyActor): unknown {
+  const walk = new Walk(SEARCH);
+  const hide = (part: unknown): unknown => {
+    if (ArrayBuffer.isView(part)) return new HiddenBytes(part);
+    return isContainer(part) && !isTarget(part) ? walk.into(part, hide) : part;
+  };
+  const snapshot = actor.getSnapshot();
+  return actor.logic.getPersistedSnapshot({ ...snapshot, context: hide(snapshot.context) });
+}
+
 /** Replaces each reference to one of the machine's actors by a marker with its path. */
 export class ReferenceWriter {
   /** The id of a referenced actor that does not move with the machine, if there is one. */
@@ -71,6 +95,7 @@ export class ReferenceWriter {
    */
   write(stored: unknown, live?: unknown): unknown {
     if (typeof stored !== 'object' || stored === null) return stored;
+    if (stored instanceof HiddenBytes) return stored.bytes;
     const isMarker = isActorMarker(stored);
     const actor = isMarker ? live : stored;
     const path = this.#paths.get(actor);
@@ -100,7 +125,8 @@ export class ReferenceWriter {
 
 /**
  * Finds the markers in a state before XState's restore overwrites them. Returns a function that
- * puts the restored actors in their places.
+ * puts the restored actors in their places. Until then, binary data is taken out of its objects and
+ * arrays, because that restore would visit each byte.
  */
 export function findReferences(
   state: object,
@@ -110,7 +136,11 @@ export function findReferences(
   const places: (readonly [container: object, key: unknown, marker: unknown])[] = [];
   const search = (container: object): unknown =>
     walk.into(container, (part, key) => {
-      if (pathIn(part) || isEndedMarker(part)) places.push([container, key, part]);
+      const isHidden =
+        ArrayBuffer.isView(part) &&
+        !(container instanceof Map || container instanceof Set) &&
+        Reflect.set(container, String(key), null);
+      if (isHidden || pathIn(part) || isEndedMarker(part)) places.push([container, key, part]);
       else if (isContainer(part)) search(part);
       return part;
     });

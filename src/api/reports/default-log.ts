@@ -41,6 +41,13 @@ interface Topic {
 const LOST_NODE_REMEDY =
   'Check its process and the network. If it has crashed, other nodes take over its entities and repeat their unfinished steps.';
 
+const LOST_MESSAGES = {
+  code: 'MESSAGES_LOST',
+  scope: 'actors',
+  remedy:
+    'Their node has stopped, or its link has broken. If they must arrive, use `ask` or a job.',
+};
+
 export class DefaultLog {
   readonly #host: DefaultLogHost;
   readonly #limiter: ReportLimiter;
@@ -62,8 +69,11 @@ export class DefaultLog {
    * a dead letter with a different cause.
    */
   deadLetter(letter: DeadLetter): void {
-    if (letter.reason !== 'entity') return;
-    const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
+    if (letter.reason !== 'entity' && letter.reason !== 'lost') return;
+    const topic =
+      letter.reason === 'lost'
+        ? { ...LOST_MESSAGES, subject: letter.target }
+        : ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
     const event = { type: 'letter.dead', suppressed: 0, ...letter } as const;
     const refused = LETTER_EVENTS.get(letter);
     this.#report(topic, event, () => new ErrorRedactor(letter.error, this.#host.isSecret, refused));

@@ -181,3 +181,18 @@ describe('the default log prints nothing', () => {
     expect(write).not.toHaveBeenCalled();
   });
 });
+
+test('messages that are still queued when their node goes down are printed with their number', async () => {
+  const { lines, sim } = await shop({ nodes: 2 });
+  const there = sim.node('n2');
+  there.cluster.actors.behaviors.register('sink', () => {});
+  const sink = await sim.settle(sim.node('n1').cluster.actors.spawn('sink', { on: there.id }));
+  sim.freeze('n2');
+  for (let count = 0; count < 100; count += 1) sink.send('x'.repeat(100_000));
+  await sim.advance(60_000);
+  expect(lines).toEqual([
+    expect.stringMatching(
+      /^chartmesh \[MESSAGES_LOST\] \d+ messages from n1.* use `ask` or a job\.$/,
+    ),
+  ]);
+});

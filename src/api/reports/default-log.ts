@@ -44,8 +44,7 @@ const LOST_NODE_REMEDY =
 const LOST_MESSAGES = {
   code: 'MESSAGES_LOST',
   scope: 'actors',
-  remedy:
-    'Their node has stopped, or its link has broken. If they must arrive, use `ask` or a job.',
+  remedy: 'If they must arrive, use `ask` or a job.',
 };
 
 export class DefaultLog {

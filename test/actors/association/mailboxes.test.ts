@@ -139,6 +139,7 @@ test('asks that wait for a large message do not keep it out of the mailbox', asy
   on(1).behaviors.register('draft', (text: string | null) => {
     if (text === null) return new Promise((resolve) => waiting.push(resolve));
     for (const resolve of waiting) resolve('changed');
+    return undefined;
   });
   const draft = await sim.settle(on(1).spawn('draft'));
   const polls = Promise.all(IDS.slice(0, 1_000).map(() => draft.ask(null)));

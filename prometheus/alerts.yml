@@ -28,7 +28,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.entity }} have refused {{ $value | printf "%.0f" }} messages'
-          description: "The store keeps them for two weeks. Remove the cause, and send them again."
+          description: "The store keeps them for at least two weeks. Remove the cause, and send them again."
 
       - alert: ChartmeshDelaysLate
         expr: max by (job, entity) (chartmesh_entity_late) > 0

@@ -29,8 +29,9 @@ export interface DeadLetterCalls {
   /**
    * Lists the refused messages and posts, newest first.
    *
-   * The table `chartmesh_dead` keeps each dead letter for 14 days, or until you call `forget` for
-   * its entity. The receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It
+   * The table `chartmesh_dead` keeps each dead letter for the kind's `forgetAfterMs`, but for at
+   * least 14 days, or until you call `forget` for its entity. Without `forgetAfterMs`, it never
+   * expires. The receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It
    * is stored but not emitted if that node dies during the write. If the entity moves to another
    * node before the write is confirmed, the emitted dead letter has `delivered: 'maybe'`, since the
    * new node may still run the message.

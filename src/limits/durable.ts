@@ -139,8 +139,8 @@ export const DURABLE = {
   keepForgottenMs: 3_600_000,
   /** Rows that one `clean` call deletes per table, which keeps the call short. */
   maxCleaned: 1_000,
-  /** Dead letters are kept for two weeks: longer than most holidays. */
-  keepDeadMs: 1_209_600_000,
+  /** Dead letters are kept for at least two weeks: longer than most holidays. */
+  minKeepDeadMs: 1_209_600_000,
   /** Default page size for dead letters. */
   letters: 100,
   /** Largest page of dead letters, and most ids in one call: what one statement can handle. */

@@ -51,7 +51,7 @@ tests:
           - exp_labels: { job: shop, entity: orders, severity: warning }
             exp_annotations:
               summary: orders have refused 3 messages
-              description: "The store keeps them for two weeks. Remove the cause, and send them again."
+              description: "The store keeps them for at least two weeks. Remove the cause, and send them again."
   - interval: 1m
     input_series:
       - series: 'chartmesh_entity_late{job="shop", instance="a", entity="orders"}'

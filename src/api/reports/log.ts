@@ -180,7 +180,7 @@ function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'd
   if (data === 'entities')
     return `forgetAfterMs or forgetSoonerMs has ${deleted('finished entity', 'finished entities')}`;
   if (data === 'history') return `history.keepMs has ${deleted('entry', 'entries')}`;
-  return `${deleted('dead letter')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
+  return `forgetAfterMs has ${deleted('dead letter')}: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them before they expire.`;
 }
 
 function describePause({ limit, until, isLong }: Extract<ClusterEvent, { type: 'limit.paused' }>) {

@@ -13,7 +13,7 @@ import {
   type RetainedKind,
 } from './announced.ts';
 import { oldestFinished } from './oldest-finished.ts';
-import { fullyInForce, nextSchedule, type Schedule } from './schedule.ts';
+import { deadLetterCutoff, fullyInForce, nextSchedule, type Schedule } from './schedule.ts';
 
 const DURATION = v.nullable(v.number());
 const SCHEDULE = v.object({
@@ -63,7 +63,7 @@ export function schedulesIn(body: string | null): v.InferOutput<typeof BODY> | n
  * @throws StoreError
  */
 export async function remember(
-  store: Pick<StoreSession, 'find'> & RetentionSession,
+  store: Pick<StoreSession, 'find' | 'deadLetters'> & RetentionSession,
   kind: RetainedKind,
   reading: Reading,
 ): Promise<Remembered | null> {
@@ -100,7 +100,7 @@ export async function remember(
  * release have announced are used instead.
  */
 async function nextForEntities(
-  store: Pick<StoreSession, 'find'>,
+  store: Pick<StoreSession, 'find' | 'deadLetters'>,
   kind: RetainedKind,
   stored: Schedule | undefined,
   wantedMs: number | null,
@@ -115,7 +115,10 @@ async function nextForEntities(
     async oldestAt() {
       const oldest = await oldestFinished(store, kind, wantedMs, now);
       doAgree = oldest?.doAgree ?? olderMs.length > 0;
-      return oldest?.at ?? null;
+      // A dead letter that the new value would delete gets the grace period too.
+      const after = { at: deadLetterCutoff(wantedMs, now), id: 0 };
+      const [letter] = await store.deadLetters(kind.name, 1, { after });
+      return letter ? Math.min(letter.at, oldest?.at ?? now) : (oldest?.at ?? null);
     },
   });
   if (stored || !doAgree || !next.shortening) return next;

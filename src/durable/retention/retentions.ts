@@ -8,19 +8,19 @@ import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseRow, StoreSession } from '../store/entity-store.ts';
-import type { RetentionSession } from '../store/retention-session.ts';
+import type { DeadLetterCutoffs, RetentionSession } from '../store/retention-session.ts';
 import { Alarm, backoffMs } from '../support/timers.ts';
 import { announcedFor, type RetainedKind } from './announced.ts';
 import { DeletionCounts, type ReportDeleted } from './deletion-counts.ts';
 import { type Reading, type Remembered, remember } from './remembered.ts';
-import { fullyInForce, isAlarming } from './schedule.ts';
+import { deadLetterCutoff, fullyInForce, isAlarming } from './schedule.ts';
 import { StoreClock } from './store-clock.ts';
 
 /** The interval between deletions of expired rows from the store. */
 const CLEAN_MS = 60_000;
 
 export interface RetentionHost {
-  readonly store: Pick<StoreSession, 'find' | 'clean'> & RetentionSession;
+  readonly store: Pick<StoreSession, 'find' | 'deadLetters' | 'clean'> & RetentionSession;
   readonly clock: Clock;
   /**
    * If this node has not renewed its lease for this long, it may have missed a node with another
@@ -235,6 +235,18 @@ export class Retentions {
     });
   }
 
+  /**
+   * Dead letters stay as long as the finished entities of their kind. Like those, they are deleted
+   * only by a node that serves the kind, because no other node knows the current retention.
+   */
+  #deadLetterCutoffs(): DeadLetterCutoffs {
+    return [...this.#views.keys()].flatMap((kind) => {
+      const entities = this.of(kind)?.entities;
+      const keepMs = entities ? fullyInForce(entities) : null;
+      return keepMs === null ? [] : [[kind, deadLetterCutoff(keepMs, this.now())] as const];
+    });
+  }
+
   async #clean(): Promise<void> {
     const { store, hasShards } = this.#host;
     try {
@@ -242,7 +254,8 @@ export class Retentions {
       // older release, may have shortened the retention of a history.
       let isFull = (await this.#read()) && hasShards();
       while (isFull && !this.#isStopped) {
-        const changed = await store.clean(this.now(), (...sum) => this.#counts.add(...sum));
+        const tally = this.#counts.add.bind(this.#counts);
+        const changed = await store.clean(this.now(), tally, this.#deadLetterCutoffs());
         isFull = changed >= DURABLE.maxCleaned;
       }
     } catch {

@@ -4,6 +4,7 @@
  * the age of that data at the time of the change, up to `MAX_GRACE_MS`. All times are milliseconds
  * since 1970, by the store's clock.
  */
+import { DURABLE } from '../../limits/durable.ts';
 
 /** The longest grace period. A day is long enough to notice a warning and to roll back. */
 const MAX_GRACE_MS = 86_400_000;
@@ -102,4 +103,9 @@ export function expiryOf(
 export function reachedBack({ shortening }: Schedule, now: number): number {
   if (shortening === undefined || now >= shortening.until) return -Infinity;
   return shortening.since - (now - shortening.since);
+}
+
+/** The time before which dead letters have expired, in a kind that keeps entities for `keepMs`. */
+export function deadLetterCutoff(keepMs: number, now: number): number {
+  return Math.floor(now - Math.max(keepMs, DURABLE.minKeepDeadMs));
 }

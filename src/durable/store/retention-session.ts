@@ -46,6 +46,9 @@ export interface RetentionSwap extends Pick<RetentionRow, 'kind' | 'historyMs'> 
 /** Receives the number of rows that `clean` has deleted of a kind's history or dead letters. */
 export type CleanTally = (kind: string, data: 'history' | 'deadLetters', count: number) => void;
 
+/** For each kind whose dead letters expire, the time before which `clean` deletes them. */
+export type DeadLetterCutoffs = readonly (readonly [kind: string, before: number])[];
+
 export interface RetentionSession {
   readRetention(kinds: readonly string[]): Promise<StoredRetentions>;
   /**

@@ -208,16 +208,48 @@ test('deletions are logged as counts, at most every ten minutes', async () => {
   ]);
 });
 
-test('expired dead letters are logged as a count', async () => {
-  const site = await monthOld();
-  const old = site.orders().get('old');
-  await site.sim.settle(Promise.all([old.post({ type: 'touch' }), old.post({ type: 'close' })]));
+/** A site with two new dead letters. */
+async function withDeadLetters(retention: object) {
+  const site = new RetentionNodes();
+  await site.deploy(retention);
+  const gone = site.orders().get('gone');
+  await site.sim.settle(Promise.all([gone.post({ type: 'touch' }), gone.post({ type: 'close' })]));
   await site.sim.advance(5_000);
+  const count = async () => (await site.sim.settle(site.orders().deadLetters())).length;
+  return { site, count };
+}
+
+test.for([
+  [1, 14],
+  [30, 30],
+] as const)(
+  'if `forgetAfterMs` is %i days, dead letters stay for %i days',
+  async ([keptDays, expected]) => {
+    const { site, count } = await withDeadLetters({ forgetAfterMs: keptDays * DAY_MS });
+    await site.skip(expected * DAY_MS - HOUR_MS);
+    expect(await count()).toBe(2);
+    await site.skip(2 * HOUR_MS);
+    expect(await count()).toBe(0);
+  },
+);
+
+test('dead letters stay without `forgetAfterMs`, and for a grace period after it is added', async () => {
+  const { site, count } = await withDeadLetters({});
+  await site.skip(400 * DAY_MS);
+  await site.deploy({ forgetAfterMs: 90 });
+  await site.skip(23 * HOUR_MS);
+  expect(await count()).toBe(2);
+  await site.skip(2 * HOUR_MS);
+  expect(await count()).toBe(0);
+});
+
+test('expired dead letters are logged as a count', async () => {
+  const { site } = await withDeadLetters({ forgetAfterMs: DAY_MS });
   await site.skip(15 * DAY_MS);
   expect(site.log.filter(({ event }) => event.type === 'data.expired')).toEqual([
     {
       event: { type: 'data.expired', kind: 'orders', data: 'deadLetters', count: 2 },
-      text: expect.stringContaining('deleted 2 dead letters of the kind orders after two weeks'),
+      text: expect.stringContaining('forgetAfterMs has deleted 2 dead letters of the kind orders'),
     },
   ]);
 });

@@ -46,6 +46,7 @@ test.each([
       find: async (...args: Parameters<MemoryTables['find']>) => tables.find(...args),
       readRetention: async () => expect.unreachable(),
       swapRetention: async () => true,
+      deadLetters: async () => [],
     };
     const served = {
       kind: 'carts',

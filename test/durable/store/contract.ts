@@ -813,7 +813,7 @@ export function storeContract(
       expect(await two.on.pack(KIND, null, 1)).toBeNull();
       expect(await two.on.deadLetters(KIND, 9)).toEqual([]);
       await two.write('a', { erases: BORN });
-      await two.on.clean(999 * HOUR_MS);
+      await two.on.clean(999 * HOUR_MS, undefined, [[KIND, 999 * HOUR_MS]]);
       expect(await one.on.deadLetters(KIND, 9)).toHaveLength(1);
     });
   });
@@ -912,7 +912,7 @@ export function storeContract(
   });
 
   describe('dead letters', () => {
-    test('a refused message leaves the inbox, and is kept intact for two weeks', async () => {
+    test('a refused message leaves the inbox, and is kept intact until the cutoff of its own kind', async () => {
       const { on, read, write, send, bodies, refuse } = await post();
       await send([newMessage('a', 'early'), newMessage('b', 'late'), newMessage('b', 'stays')]);
       await refuse('a', 1_000);
@@ -938,8 +938,9 @@ export function storeContract(
       expect(await letters(1)).toEqual([late]);
       expect((await letters(9)).map(({ body }) => body)).toEqual(['late', 'early']);
       expect(await on.deadLetters('others', 9)).toEqual([]);
-      expect(await on.clean(336 * HOUR_MS + 1_000)).toBe(0);
-      expect(await on.clean(336 * HOUR_MS + 1_001)).toBe(1);
+      expect(await on.clean(999 * HOUR_MS, undefined, [['others', 9_000]])).toBe(0);
+      expect(await on.clean(0, undefined, [[KIND, 1_000]])).toBe(0);
+      expect(await on.clean(0, undefined, [[KIND, 1_001]])).toBe(1);
       expect(await letters(9)).toEqual([late]);
     });
 
@@ -1072,9 +1073,8 @@ export function storeContract(
         answers(1_100).map(({ id }) => on.write(newRecord(life, id, { body: null }))),
       );
       const now = 999 * HOUR_MS;
-      expect([await on.clean(now), await on.clean(now), await on.clean(now)]).toEqual([
-        3_000, 300, 0,
-      ]);
+      const clean = () => on.clean(now, undefined, [[KIND, now]]);
+      expect([await clean(), await clean(), await clean()]).toEqual([3_000, 300, 0]);
     });
   });
 
@@ -1237,9 +1237,10 @@ export function storeContract(
       await refuse('o', 1_000);
       await keepHistory(on, KIND, 1_000);
       const sums: Record<string, number> = {};
-      await on.clean(DURABLE.keepDeadMs + 2_000, (kind, data, count) => {
+      const tally = (kind: string, data: string, count: number) => {
         sums[`${kind} ${data}`] = (sums[`${kind} ${data}`] ?? 0) + count;
-      });
+      };
+      await on.clean(2_000, tally, [[KIND, 2_000]]);
       expect(sums).toEqual({ 'orders history': 3, 'orders deadLetters': 2 });
     });
 

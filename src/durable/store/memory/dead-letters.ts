@@ -8,7 +8,7 @@ import {
   NEWEST,
   type TakeDeadRequest,
 } from '../letters.ts';
-import type { CleanTally } from '../retention-session.ts';
+import type { CleanTally, DeadLetterCutoffs } from '../retention-session.ts';
 import type { Message } from './inbox.ts';
 import { SortedSet } from './sorted-set.ts';
 
@@ -30,11 +30,10 @@ function byAddressee(a: Addressee, b: Addressee): number {
 /** The refused messages of one cluster. */
 export class DeadLetters {
   readonly #byAddressee = new SortedSet<DeadLetter>((a, b) => byAddressee(a, b) || a.id - b.id);
-  readonly #oldestFirst = new SortedSet<DeadLetter>(byAge);
   readonly #newestOfKind = new SortedSet<DeadLetter>(
     (a, b) => compareStrings(a.kind, b.kind) || b.at - a.at || b.id - a.id,
   );
-  readonly #indexes = [this.#byAddressee, this.#oldestFirst, this.#newestOfKind];
+  readonly #indexes = [this.#byAddressee, this.#newestOfKind];
 
   /**
    * Stores a refused message as a dead letter. Its idempotency key (`once`) is kept only if the
@@ -119,11 +118,18 @@ export class DeadLetters {
     );
   }
 
-  /** Removes dead letters from before the given time, and returns their number. */
-  clean(before: number, tally?: CleanTally): number {
-    const letters = this.#oldestFirst.shift(({ at }) => at < before, DURABLE.maxCleaned);
-    for (const { kind } of letters) tally?.(kind, 'deadLetters', 1);
-    return this.#remove(letters);
+  /** Removes expired dead letters, and returns their number. */
+  clean(cutoffs: DeadLetterCutoffs, tally?: CleanTally): number {
+    let left: number = DURABLE.maxCleaned;
+    for (const [kind, before] of cutoffs) {
+      const isReached = (each: DeadLetter) =>
+        (compareStrings(each.kind, kind) || before - each.at) > 0;
+      const isOfKind = (each: DeadLetter) => each.kind === kind;
+      const count = this.#remove(this.#newestOfKind.range(isReached, isOfKind, left));
+      tally?.(kind, 'deadLetters', count);
+      left -= count;
+    }
+    return DURABLE.maxCleaned - left;
   }
 
   #remove(letters: readonly DeadLetter[]): number {

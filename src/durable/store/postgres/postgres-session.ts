@@ -29,7 +29,7 @@ import type { FeedLag, FeedTransaction, WaitingEntry } from '../feed-session.ts'
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { MoveSession } from '../move-marks.ts';
 import { type Call, invoke } from '../operations.ts';
-import type { CleanTally } from '../retention-session.ts';
+import type { CleanTally, DeadLetterCutoffs } from '../retention-session.ts';
 import { whollyFinal } from '../search.ts';
 import type { Served } from '../served.ts';
 import {
@@ -524,10 +524,14 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly finalStates: StoreSession['finalStates'] = (kind) => this.#searches.finalStates(kind);
   readonly noteShapes: StoreSession['noteShapes'] = (...args) => this.#searches.noteShapes(...args);
 
-  async clean(now: number, tally?: CleanTally): Promise<number> {
-    const { keepForgottenMs, keepDeadMs, slowStatementMs } = DURABLE;
-    const times = [keepForgottenMs, keepDeadMs].map((keptMs) => `${Math.floor(now - keptMs)}`);
-    const expired = await this.#runSlow(sql.CLEAN, [this.#cluster, ...times], slowStatementMs);
+  async clean(now: number, tally?: CleanTally, cutoffs: DeadLetterCutoffs = []): Promise<number> {
+    const { keepForgottenMs, slowStatementMs } = DURABLE;
+    const values = [
+      this.#cluster,
+      `${Math.floor(now - keepForgottenMs)}`,
+      JSON.stringify(Object.fromEntries(cutoffs)),
+    ];
+    const expired = await this.#runSlow(sql.CLEAN, values, slowStatementMs);
     for (const [count, kind] of expired) if (kind) tally?.(kind, 'deadLetters', Number(count));
     const [erased] = await this.#runSlow(sql.ERASE, [this.#cluster], slowStatementMs);
     const dated = [this.#cluster, `${Math.floor(now)}`];

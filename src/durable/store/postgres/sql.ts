@@ -343,11 +343,12 @@ where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 
 /**
  * Deletes expired rows. $2 is the cutoff time for receipts (stored replies), and for the rows
- * without a `body` that deleted entities leave behind. $3 is the cutoff time for dead letters.
+ * without a `body` that deleted entities leave behind. $3 is a JSON object with the cutoff time for
+ * the dead letters of each kind.
  * Returns the number of dead letters by kind, and that of the other rows without a kind.
  */
 export const CLEAN = `
-with recursive forgotten as (
+with forgotten as (
   delete from chartmesh_entity where ctid = any (array(
     select ctid from chartmesh_entity
     where cluster = $1 and state = 'forgotten' and body is null and since < $2::bigint
@@ -358,17 +359,11 @@ with recursive forgotten as (
     select ctid from chartmesh_once where cluster = $1 and until < $2::bigint
     order by until limit ${maxCleaned}
   )) and until < $2::bigint returning 1
-), kinds (kind) as (
-  (select kind from chartmesh_dead where cluster = $1 order by kind limit 1)
-  union all
-  select (
-    select d.kind from chartmesh_dead d where d.cluster = $1 and d.kind > kinds.kind
-    order by d.kind limit 1
-  ) from kinds where kinds.kind is not null
 ), dead as (
   delete from chartmesh_dead where ctid = any (array(
-    select d.ctid from kinds cross join lateral (
-      select ctid from chartmesh_dead where cluster = $1 and kind = kinds.kind and at < $3::bigint
+    select d.ctid from json_each_text($3::json) cutoff cross join lateral (
+      select ctid from chartmesh_dead
+      where cluster = $1 and kind = cutoff.key collate "C" and at < cutoff.value::bigint
       order by at limit ${maxCleaned}
     ) d limit ${maxCleaned}
   )) returning kind

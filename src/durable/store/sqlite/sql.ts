@@ -263,7 +263,7 @@ export const CLEAN_ENTITIES = clean('chartmesh_entity', 'body is null and since'
 
 export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 
-export const CLEAN_DEAD = `${clean('chartmesh_dead', 'at')} returning kind`;
+export const CLEAN_DEAD = clean('chartmesh_dead', 'kind = :kind and at');
 
 /**
  * SQL condition: the row belongs to the entity with the generation id `:born`. That id tells apart

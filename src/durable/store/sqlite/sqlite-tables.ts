@@ -32,7 +32,12 @@ import type { FeedLag, WaitingEntry } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { MoveMark } from '../move-marks.ts';
-import type { CleanTally, RetentionSwap, StoredRetentions } from '../retention-session.ts';
+import type {
+  CleanTally,
+  DeadLetterCutoffs,
+  RetentionSwap,
+  StoredRetentions,
+} from '../retention-session.ts';
 import { fieldsIn, whollyFinal } from '../search.ts';
 import type { Served } from '../served.ts';
 import {
@@ -428,15 +433,18 @@ export class SqliteTables implements Tables {
   readonly shapes: Tables['shapes'] = (...args) => this.#searches.shapes(...args);
   readonly noteShapes: Tables['noteShapes'] = (...args) => this.#searches.noteShapes(...args);
 
-  clean(now: number, tally?: CleanTally): number {
+  clean(now: number, tally?: CleanTally, cutoffs: DeadLetterCutoffs = []): number {
     const limit = DURABLE.maxCleaned;
     const values = { before: now - DURABLE.keepForgottenMs, limit };
     const expired =
       this.#statements.run(sql.CLEAN_ENTITIES, values) +
       this.#statements.run(sql.CLEAN_RECEIPTS, values);
-    const before = now - DURABLE.keepDeadMs;
-    const dead = this.#statements.all<{ kind: string }>(sql.CLEAN_DEAD, { before, limit });
-    for (const { kind } of dead) tally?.(kind, 'deadLetters', 1);
+    let dead = 0;
+    for (const [kind, before] of cutoffs) {
+      const count = this.#statements.run(sql.CLEAN_DEAD, { kind, before, limit: limit - dead });
+      tally?.(kind, 'deadLetters', count);
+      dead += count;
+    }
     const budgets = sql.ERASE.map((text) => ({ text, left: limit }));
     for (const erased of this.#statements.all<Erased>(sql.ERASED, { limit })) {
       if (!this.#eraseWithin(erased, budgets)) break;
@@ -444,7 +452,7 @@ export class SqliteTables implements Tables {
     }
     return budgets.reduce(
       (sum, { left }) => sum + limit - left,
-      expired + dead.length + this.#history.clean(now, tally),
+      expired + dead + this.#history.clean(now, tally),
     );
   }
 

@@ -105,7 +105,7 @@ describePostgres('the frequent statements read few rows', () => {
     const page = { kind: 'orders', key: 'o3001', after: 0, since: 0, limit: 10, maxBytes: 999 };
     expect(await session.history(page)).toHaveLength(1);
     await keepHistory(session, 'orders', 1);
-    expect(await session.clean(NOW)).toBe(0);
+    expect(await session.clean(NOW, undefined, [['orders', 0]])).toBe(0);
     await session.write(
       newRecord(LIFE, 'busy', { columns: { ...newRecord(LIFE, '').columns, born: 1 } }),
     );

@@ -43,7 +43,7 @@ describeSqlite('a statement that the SQLite store runs often', () => {
       'chartmesh_entity_due (cluster=? AND kind=? AND shard=? AND (due,key)>(?,?) AND (due,key)<(?,?))',
     ],
     ['DEAD_LETTERS', DEAD_LETTERS, 'chartmesh_dead_at (cluster=? AND kind=? AND (at,id)<(?,?))'],
-    ['CLEAN_DEAD', sql.CLEAN_DEAD, 'chartmesh_dead_old (cluster=? AND at<?)'],
+    ['CLEAN_DEAD', sql.CLEAN_DEAD, 'chartmesh_dead_at (cluster=? AND kind=? AND at<?)'],
   ])('reads only its own rows, and sorts nothing: %s', async (_, statement, index) => {
     const steps = (await reads(statement)).join('\n');
     expect(steps).toContain(index);

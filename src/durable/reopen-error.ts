@@ -8,6 +8,7 @@ const REOPEN_ADVICE = {
     not_finished:
       'Only a finished entity can be reopened. If it is active, send it an event. If it is halted, retry it. If it is unreadable, migrate it.',
     other_state: 'Check the key, and the final state that you passed as `from`.',
+    debounced: 'A debounced key runs its latest input in a new job, so its old jobs stay finished.',
     bad_target: 'Choose another state, or correct the context with `changes`.',
     undecided:
       'List each risk of the plan in `accept`, or set `to` to a state after the work that must not run again.',

@@ -6,8 +6,8 @@ import type { EntityRecord } from './entity-record.ts';
 
 export const DEBOUNCED_SUFFIX = '.debounced';
 
-/** Why this finished job should not run again; null unless its parent is a debounced key. */
-export function newerInputWarning({ parent }: EntityRecord): string | null {
+/** Why this finished job must not run again; null unless its parent is a debounced key. */
+export function newerInputRefusal({ parent }: EntityRecord): string | null {
   if (!parent?.kind.endsWith(DEBOUNCED_SUFFIX)) return null;
-  return `a newer input may have run, and this job would overwrite its result; post \`run\` again to its key in ${parent.kind} instead, or use \`retry --failed\``;
+  return `a newer input may have run, and this job would overwrite its result; use \`retry --failed\`, or post \`run\` again to its key in ${parent.kind}`;
 }

@@ -140,16 +140,14 @@ describe('jobs that do not succeed', () => {
     });
   });
 
-  test('reopen of a failed job warns that a newer input may have run', async () => {
+  test('`reopen` refuses a failed job even if its risks are accepted, and names `retry --failed`', async () => {
     const { site, job, post, jobs } = await start({}, { mayFail: 'always' });
     await post({ text: 'broken' }, 1_000);
     const key = (await jobs())[0]?.key;
-    const warning = /a newer input may have run.*post `run` again to its key in index.debounced/;
-    const options = { from: 'failed', to: 'index', confirm: () => false };
+    const options = { from: 'failed', to: 'index', accept: ['index', ':parent'] };
     expect(await site.run(site.of(job).reopen(key, options))).toMatchObject({
-      plan: {
-        risks: [{ name: 'index' }, { name: ':parent', text: expect.stringMatching(warning) }],
-      },
+      reason: 'debounced',
+      message: expect.stringMatching(/a newer input may have run.*`retry --failed`/),
     });
   });
 

@@ -19,6 +19,7 @@ import { enterStates, REOPEN_EVENT, reopenedRecord } from '../../executor/reopen
 import { newFieldsIn, risksOf } from '../../executor/reopening/risks.ts';
 import { stateAt, type Target, targetOf } from '../../executor/reopening/targets.ts';
 import { withClock } from '../../machine/now.ts';
+import { newerInputRefusal } from '../../record/debounced-parent.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import { eventHash } from '../../record/event-hash.ts';
 import { REOPENING } from '../../record/request-id.ts';
@@ -36,7 +37,8 @@ import { planOf, type ReopenPlan } from './reopen-plan.ts';
 
 const RECEIPT_KEPT_MS = 90 * 86_400_000;
 
-export type ReopenRefusal = 'not_found' | 'not_finished' | 'other_state' | 'bad_target' | 'changed';
+export type ReopenRefusal =
+  'not_found' | 'not_finished' | 'other_state' | 'debounced' | 'bad_target' | 'changed';
 
 /**
  * The reply to `reopen`: a plan, a refusal or a boolean. The boolean is true if this request has
@@ -90,6 +92,8 @@ export class ReopenCommand implements Command {
     const before = reconcileRecord(host.form.read(envelope.record), envelope.version, kind).record;
     const obstacle = this.#obstacleIn(execution, before);
     if (obstacle) return obstacle;
+    const newerInput = newerInputRefusal(before);
+    if (newerInput) return refuse('debounced', newerInput);
     let outcome: Outcome | null;
     try {
       outcome = this.#reopen(runner, coreOf(source), before);

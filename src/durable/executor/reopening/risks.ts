@@ -9,7 +9,6 @@ import { spawnedNameOf } from '../../../xstate/actions.ts';
 import { isMachine, logicAt, type StateNode } from '../../../xstate/machines.ts';
 import { kindStartedBy } from '../../machine/start-entity.ts';
 import { rulesOf } from '../../machine/step.ts';
-import { newerInputWarning } from '../../record/debounced-parent.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import { type Outgoing, readMessage } from '../../record/message.ts';
 import { partsOf } from '../../sequence/parts.ts';
@@ -30,9 +29,7 @@ import { enterableFrom, type Target, transitionsOf } from './targets.ts';
  * - `stopped:ID` for a spawned child, which stays stopped.
  * - `new:context.PATH` for each field of `changes` that the context lacks.
  * - `:overdue` for a deadline that has already passed.
- * - `:parent` for the parent of a `runEntity`, which gets no second output. If the parent is a
- *   debounced entity, a job with a newer input may already have run, so post `run` to the debounced
- *   entity again instead of reopening the old job.
+ * - `:parent` for the parent of a `runEntity`, which gets no second output.
  */
 export interface ReopenRisk {
   readonly name: string;
@@ -79,11 +76,7 @@ export function risksOf(
   }
   if (record.delays.some(({ due }) => due <= record.at))
     risks.set(':overdue', 'a deadline has passed, so its delay fires at once');
-  if (record.parent)
-    risks.set(
-      ':parent',
-      (isSequence && newerInputWarning(record)) || 'the parent gets no second output',
-    );
+  if (record.parent) risks.set(':parent', 'the parent gets no second output');
   return [...risks].map(([name, text]) => ({ name, text }));
 }
 

@@ -1,4 +1,4 @@
-import { defer, firstValueFrom } from 'rxjs';
+import { defer, forkJoin } from 'rxjs';
 import { expect, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
 import { sequence, step } from '../../../src/machine.ts';
@@ -20,10 +20,6 @@ test('a step result with the name of an input field is reported once, and takes 
 const MACHINES = {
   'the last step': (run: () => unknown) => sequence().step('post', run).done(),
   'an earlier step': (run: () => unknown) => sequence().step('post', run).sleep('rest', 1).done(),
-  'a step with a list': (run: () => unknown) =>
-    sequence()
-      .step('post', () => Promise.all([run()]))
-      .done(),
   'a step of a chart': (run: () => unknown) =>
     machineWith(
       { post: step(async () => run()) },
@@ -38,17 +34,17 @@ const MACHINES = {
 };
 
 test.for(Object.entries(MACHINES))(
-  'if %s returns an Observable, the node advises `firstValueFrom` once, which runs it',
+  'if %s returns a list with an Observable, the node advises `forkJoin` once, which runs it',
   async ([, machineOf]) => {
     let requests = 0;
     const request$ = defer(async () => ++requests);
-    const cold = defineKind({ name: 'cold', machine: machineOf(() => request$) });
-    const fixed = defineKind({ name: 'fixed', machine: machineOf(() => firstValueFrom(request$)) });
+    const cold = defineKind({ name: 'cold', machine: machineOf(() => [request$]) });
+    const fixed = defineKind({ name: 'fixed', machine: machineOf(() => forkJoin([request$])) });
     const site = await KindNode.start([cold, fixed]);
     await site.create(fixed, 'a');
     expect([requests, site.troubles]).toEqual([1, []]);
     for (const key of ['a', 'b']) await site.create(cold, key);
-    expect(site.troubles).toEqual([expect.stringMatching(/'post'.*firstValueFrom/s)]);
+    expect(site.troubles).toEqual([expect.stringMatching(/'post'.*forkJoin/s)]);
     expect([requests, (await site.snapshot(cold, 'b')).value]).toEqual([1, 'done']);
   },
 );

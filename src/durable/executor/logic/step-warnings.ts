@@ -1,8 +1,9 @@
 /** The warnings about a step's function. A node reports each of them once for each step. */
 import { ChangingCheckpointError } from '../../../errors/checkpoints.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
-import { fieldsOf, isPlain } from '../../../fields.ts';
+import { isPlain } from '../../../fields.ts';
 import { STEPS } from '../../../limits/steps.ts';
+import { isObservable } from '../../machine/observables.ts';
 import type { EffectHost } from './effects.ts';
 import type { PlainResult } from './plain-result.ts';
 
@@ -22,7 +23,7 @@ const RESULT_TEXTS = {
 } as const;
 
 const OBSERVABLE_REMEDY =
-  'A step does not subscribe to an Observable, and neither does `await`, so its work may not have run. Return `firstValueFrom(observable)` of rxjs, or `lastValueFrom` to wait until it completes.';
+  'A step subscribes only to an Observable that is its whole result, so this work may not have run. Combine the Observables with `forkJoin` of rxjs, and return that.';
 
 /** Warns that a sequence cannot store `result` as it is. */
 export function warnOfResult(
@@ -42,22 +43,19 @@ export function warnOfResult(
 }
 
 /**
- * Warns if a step of a chart has returned an Observable. The step still succeeds, because the work
- * of some Observables begins without a subscriber.
+ * Warns if a step of a chart has returned an Observable inside an array or an object. The step
+ * still succeeds, because the work of some Observables begins without a subscriber.
  */
 export function warnOfObservable(host: EffectHost, step: string, result: unknown): void {
   if (!hasObservable(result)) return;
-  const what = `The step '${step}' has returned an Observable`;
+  const what = `The step '${step}' has returned an Observable inside its result`;
   warnOnce(host, step, 'observable', what, OBSERVABLE_REMEDY);
 }
 
-/** Whether the result, or one of its items or fields, is an Observable. */
+/** Whether an item or a field of the result is an Observable. */
 function hasObservable(result: unknown): boolean {
   try {
-    const values = Array.isArray(result) || isPlain(result) ? Object.values(result) : [result];
-    return values
-      .map(fieldsOf)
-      .some(({ pipe, subscribe }) => typeof pipe === 'function' && typeof subscribe === 'function');
+    return (Array.isArray(result) || isPlain(result)) && Object.values(result).some(isObservable);
   } catch {
     // A getter or a proxy that throws must not fail a step that has succeeded.
     return false;

@@ -17,11 +17,11 @@ const MISLEADING = new Map([
   ['SST', 'Asia/Singapore'],
 ]);
 
-/** A machine may call `cron` in each transition, so each abbreviation is reported once. */
-const reported = new Set<string>();
-
-/** Requires a time zone: croner would default to the process's, which may differ between nodes. */
-export function checkZone(timeZone: string): void {
+/**
+ * Requires a time zone: croner would default to the process's, which may differ between nodes.
+ * `accepted` lists the misleading abbreviations that are not refused.
+ */
+export function checkZone(timeZone: string, accepted: readonly string[] = []): void {
   const resolved = typeof timeZone === 'string' ? resolvedZoneOf(timeZone) : null;
   if (resolved === null) {
     const reason = `cron() takes an IANA time zone, such as 'Europe/Prague' or 'UTC', got ${preview(timeZone)}`;
@@ -29,13 +29,9 @@ export function checkZone(timeZone: string): void {
   }
   const abbreviation = timeZone.toUpperCase();
   const meant = MISLEADING.get(abbreviation);
-  if (meant === undefined || reported.has(abbreviation)) return;
-  reported.add(abbreviation);
-  // Machines also run in browsers, which have no `process`.
-  globalThis.process?.emitWarning?.(
-    `cron reads the time zone '${abbreviation}' as ${resolved}. Use a full IANA name, such as '${meant}'.`,
-    { code: 'CHARTMESH_TIME_ZONE' },
-  );
+  if (meant === undefined || accepted.includes(abbreviation)) return;
+  const reason = `the time zone '${abbreviation}' would mean ${resolved}: use a full IANA name, such as '${meant}'`;
+  throw new InvalidArgumentError(reason, 'timeZone');
 }
 
 function resolvedZoneOf(timeZone: string): string | null {

@@ -1,7 +1,7 @@
 /** `cron`, in plain XState and in simulated nodes. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { assign, createActor, createMachine, SimulatedClock, setup } from 'xstate';
-import { cron } from '../../../src/machine.ts';
+import { cron, nextCronTime } from '../../../src/machine.ts';
 import { EntityNodes } from '../entities/entity-nodes.ts';
 
 const DAY_MS = 86_400_000;
@@ -68,14 +68,22 @@ test.each([
   expect(() => cron(pattern, 'UTC')).toThrow(remedy);
 });
 
-test('a misleading abbreviation of a zone is reported once, and keeps its meaning', () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  for (const zone of ['UTC', 'CET', 'Asia/Dhaka', 'bst']) cron('0 9 * * *', zone);
-  expect(timesOf('0 9 * * *', 'BST', '2027-07-01T00:00Z')).toMatch(/^07-01T03:00/);
-  expect(warn.mock.calls).toEqual([
-    [expect.stringMatching(/'BST' as Asia.Dhaka.*Europe.London/), { code: 'CHARTMESH_TIME_ZONE' }],
-  ]);
+test('a misleading abbreviation of a zone is refused, but `nextCronTime` accepts EST and MST', () => {
+  for (const zone of ['UTC', 'CET', 'Asia/Dhaka']) cron('0 9 * * *', zone);
+  expect(() => cron('0 9 * * *', 'bst')).toThrow(/'BST' would mean Asia.Dhaka.*Europe.London/);
+  expect(() => cron('0 9 * * *', 'EST')).toThrow('America/New_York');
+  expect(() => nextCronTime('0 9 * * *', 'BST', 0)).toThrow('Europe/London');
+  const hours = ['EST', 'MST'].map((zone) => nextCronTime('0 9 * * *', zone, 0) / 3_600_000);
+  expect(hours).toEqual([14, 16]);
+});
+
+test.each([
+  ['0 9 */1 * MON', '2027-01-11'],
+  ['0 9 15 * */1', '2027-01-15'],
+  ['0 9 */1 * */1', '2027-01-06'],
+])('`*/1` in a day field means `*`, so %j next runs on %s', (pattern, day) => {
+  const next = nextCronTime(pattern, 'UTC', new Date('2027-01-05T12:00Z'));
+  expect(next).toBe(Date.parse(`${day}T09:00Z`));
 });
 
 /** Counts the nights. Each report takes a second. The simulation begins with the year 2026. */

@@ -44,8 +44,8 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
 /** What a retry does with an output that a halt has kept. */
 export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
   const use = isOutdated
-    ? 'but under another version, so a retry discards its output and may call it again, unless you choose to use the output.'
-    : 'and its output is kept. Once the fix runs on every node, a retry uses it without a second call. An earlier retry, or one under a new `version`, may call the step again, unless it has `atMostOnce`.';
+    ? 'but under another version, so a retry must choose whether to use or to discard its output.'
+    : 'and its output is kept. A retry uses it without a second call, unless you choose to discard it.';
   return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, ${use}`;
 }
 

@@ -91,10 +91,11 @@ export async function keptOutputLines(
   return lines.length > 0 ? [...lines, ...outputChoiceLines('add')] : [];
 }
 
+/** Until 1.3.0 is gone: its nodes may discard a kept output without being asked to. */
 export class DiscardedOutputsError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    "Either the machine threw again on that output, perhaps on a node without the fix, or its version or the step's input has changed. Check with the provider whether the call took effect twice. The logs of the nodes contain the idempotency keys. `retry --outputs use` never repeats such a call.";
+    'A node of release 1.3.0 has run the command. Check with the provider whether the call took effect twice. The logs of the nodes contain the idempotency keys. `retry --outputs use` never repeats such a call.';
 
   constructor(ids: readonly string[]) {
     const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';

@@ -315,7 +315,7 @@ function remedyLines(
   );
   const others = withOutputs.reduce((left, cause) => left - cause.count, count);
   // The general retry command also selects the entities with kept outputs, so it needs
-  // `--outputs use` to avoid repeating their calls.
+  // `--outputs use` in case those are from another version.
   return others > 0 ? [...lines, `${remedy} --outputs use`] : lines;
 }
 

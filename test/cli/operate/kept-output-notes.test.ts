@@ -3,9 +3,8 @@
  * cover what the commands print before and after they discard such an output.
  */
 import { expect, test } from 'vitest';
-import { assign, createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { sequence, step } from '../../../src/machine.ts';
+import { sequence } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
@@ -35,24 +34,22 @@ async function haltedBill(name = 'charge', atMostOnce = false) {
 }
 
 test.for(['bills/b', 'bills --halted --yes'])(
-  '`retry %s` warns when it discards the kept output of a successful step and calls the step again',
+  '`retry %s` does not call a successful step again, and names `--outputs discard` if the entity stays halted',
   async (args) => {
     const { world, bill, cli } = await haltedBill();
-    const stderr = expect.stringContaining('a successful step was not used in bills/b');
-    expect(await cli(`retry ${args} --strict`)).toMatchObject({ code: 0, stderr });
-    await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
+    const { code, stdout, stderr } = await cli(`retry ${args}`);
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('--outputs discard')]);
     world.isFixed = true;
-    expect(await cli(`retry ${args}`)).not.toMatchObject({ stderr });
-    expect(world.charges).toBe(2);
+    expect(await cli(`retry ${args}`)).toMatchObject({ code: 0 });
+    expect([await bill.result(), world.charges]).toMatchObject([{ outcome: 'done' }, 1]);
   },
 );
 
 test.for([
-  ['retry bills --halted', 'Once the fix runs on every node'],
-  ['retry bills --halted', 'or one under a new `version`, may call the step again'],
-  ['retry bills --halted', 'may call the step again, unless it has `atMostOnce`.'],
+  ['retry bills --halted', 'A retry uses it without a second call'],
   ['resolve bills/b charge --error no', "This replaces its kept output 'receipt-1'."],
-  ['repair bills/b {"input":{"zip":1}}', 'This repair discards its kept output'],
+  ['repair bills/b {"input":{"zip":1}}', 'its kept output will be reused'],
+  ['repair bills/b {} --new-key charge', 'This repair discards its kept output'],
 ] as const)(
   'before it asks for confirmation, `%s` says what may happen to the kept output of a successful step',
   async ([line, text]) => {
@@ -73,13 +70,6 @@ test('`show` hides the kept output of a step with a secret-like name, such as `a
   expect((await cli('show bills/b')).stdout).toContain("accessToken: output '[hidden]'");
 });
 
-test('the summary of a bulk retry counts the entities that may have called a successful step again', async () => {
-  const { cli } = await haltedBill();
-  expect((await cli('retry bills --halted --yes')).stdout).toContain(
-    'done\n  1 may have called a successful step again: bills/b\n',
-  );
-});
-
 test('a bulk retry never repeats an `atMostOnce` step, and uses its output after the fix', async () => {
   const { world, bill, cli } = await haltedBill('charge', true);
   expect((await cli('retry bills --halted --yes')).stdout).not.toContain('step again');
@@ -87,49 +77,6 @@ test('a bulk retry never repeats an `atMostOnce` step, and uses its output after
   expect(await cli('retry bills --halted --yes')).toMatchObject({ code: 0 });
   expect([await bill.result(), world.charges]).toMatchObject([{ outcome: 'done' }, 1]);
 });
-
-test.for([
-  ['{"json":"1"}', 1],
-  ['{"json":"?"}', 2],
-  ['{"validOutput":2}', 2],
-  ['{"json":"1","cents":2}', 2],
-] as const)(
-  '`repair` with the changes %s warns exactly when it repeats a successful step',
-  async ([changes, calls]) => {
-    const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
-    let charges = 0;
-    // As in `haltedBill`, a call ends after the command.
-    let command: ReturnType<typeof callProgram> | undefined;
-    const charge = async () => {
-      const count = ++charges;
-      await command;
-      return count;
-    };
-    const machine = createMachine(
-      {
-        context: { json: '', cents: 1, validOutput: 0 },
-        invoke: {
-          id: 'charge',
-          src: 'charge',
-          input: ({ context }) => context.cents,
-          onDone: {
-            actions: assign({
-              cents: ({ context, event }) =>
-                event.output === context.validOutput ? 0 : JSON.parse(context.json),
-            }),
-          },
-        },
-      },
-      { actors: { charge: step(charge) } },
-    );
-    const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
-    await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
-    command = callProgram(['repair', 'bills/b', changes, '--yes', '--seed', node.id]);
-    const { code, stderr } = await command;
-    expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
-    await expect.poll(() => charges).toBe(calls);
-  },
-);
 
 test.for(['bills/b', 'bills --halted --yes'])(
   '`retry %s` keeps the output of a successful step with `--outputs use`, and repeats the step with `--outputs discard`',

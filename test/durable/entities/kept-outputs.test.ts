@@ -114,21 +114,28 @@ test('after `retry`, the stored output of a step runs before the timers and mess
   });
 });
 
-test('if onDone throws again on the stored output, `retry` calls the step again and reports that', async () => {
-  const { site, command, bugs, calls, answer, state } = await halted();
-  bugs.add('charge');
-  await command('retry');
-  expect(site.troubles).toEqual([expect.stringContaining('so the step is called again')]);
-  await answer('charge', 'r-2');
-  bugs.clear();
-  await command('retry');
-  expect([calls.length, (await state()).context.charge]).toEqual([2, 'r-2']);
-});
+test.for([
+  ['retry', undefined],
+  ['repair', { note: 'checked' }],
+] as const)(
+  'if onDone throws again on the stored output, `%s` leaves the entity halted and names `discard`',
+  async ([name, changes]) => {
+    const { site, command, bugs, calls, state } = await halted();
+    bugs.add('charge');
+    expect(await command(name, changes)).toMatchObject({
+      cause: { message: expect.stringMatching(/^a bug after charge.*outputs: 'discard'/) },
+    });
+    expect((await state()).halted).toBe('a bug after charge');
+    bugs.clear();
+    await command('retry');
+    expect([calls.length, (await state()).context.charge, site.troubles]).toEqual([1, 'r-1', []]);
+  },
+);
 
 test('an `atMostOnce` step is not called again while onDone throws, and its stored output is used after the fix', async () => {
   const { command, bugs, calls, state } = await halted({ atMostOnce: true });
   bugs.add('charge');
-  expect(await command('retry')).toMatchObject({ cause: { message: 'a bug after charge' } });
+  expect(await command('retry')).toMatchObject({ reason: 'halted' });
   bugs.clear();
   await command('retry');
   expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
@@ -139,24 +146,47 @@ test('the stored output of a step is still used if a `retry` has failed because 
   let failures = 1;
   bugs.has = (name) => name === 'reminder' && failures-- > 0;
   await site.sim.skip(400_000);
-  expect(await command('retry')).toMatchObject({ cause: { message: 'a bug after reminder' } });
+  expect(await command('retry')).toMatchObject({
+    cause: { message: expect.stringMatching(/^a bug after reminder/) },
+  });
   await command('retry');
   expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
 });
 
 test.for([
-  [{ note: 'checked' }, ['charge 70'], []],
-  [{ cents: 80 }, ['charge 70', 'charge 80'], [expect.stringContaining('a repair has changed')]],
+  [[], ['charge 70'], []],
+  [['charge'], ['charge 70', 'charge 80'], [expect.stringContaining('output is discarded')]],
 ])(
-  "a repair of %j calls a successful step again only if it changes the step's input",
-  async ([changes, ...expected]) => {
+  "a repair of a successful step's input calls it again only if `newKeys` names it (newKeys: %j)",
+  async ([newKeys, ...expected]) => {
     const { site, command, calls } = await halted();
-    await command('repair', changes);
+    await command('repair', { cents: 80 }, { newKeys });
     expect([calls, site.troubles]).toEqual(expected);
   },
 );
 
-test('after a version change, a stored output is discarded, and `check`, `migrateAll` and `retry` all report that', async () => {
+test.for([
+  ['retry', {}],
+  ['retry', { event: { type: 'look' } }],
+  ['repair', { note: 'checked' }],
+] as const)(
+  'after a version change, %s with %j is refused and names both choices',
+  async ([name, given]) => {
+    const { site, command, calls, next, state } = await halted();
+    site.kinds = [next];
+    await site.crash();
+    expect(await command(name, given)).toMatchObject({
+      reason: 'unexpected',
+      message: expect.stringMatching(/outputs: 'use'.*outputs: 'discard'/),
+    });
+    await site.sim.advance(5_000);
+    expect([calls.length, (await state()).halted]).toEqual([1, 'a bug after charge']);
+    await command('retry', { event: { type: 'cancel' } });
+    expect([calls.length, (await state()).value.charge]).toEqual([1, 'cancelled']);
+  },
+);
+
+test('`check` and `migrateAll` report a stored output of another version, which `retry` then still refuses', async () => {
   const { site, command, calls, next } = await halted();
   const options = { store: site.sim.store };
   const text = '1 will not use the kept output of `charge`, which is from another version';
@@ -168,8 +198,8 @@ test('after a version change, a stored output is discarded, and `check`, `migrat
     ...report,
     migrated: 1,
   });
-  await command('retry');
-  expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('another version')]]);
+  expect(await command('retry')).toMatchObject({ reason: 'unexpected' });
+  expect([calls.length, site.troubles]).toEqual([1, []]);
 });
 
 test('`retry` with an event that leaves the state reports that a stored output is discarded, without quoting the output', async () => {
@@ -292,13 +322,6 @@ test('if a timer was due before a step succeeded in a halted entity, `retry` run
   await command('retry');
   expect((await state()).value.b).toBe('expired');
   expect(site.troubles).toEqual([expect.stringContaining('no longer waits for that call')]);
-});
-
-test('`repair` calls a step again if onDone throws again on its stored output', async () => {
-  const { site, command, bugs, calls } = await halted();
-  bugs.add('charge');
-  await command('repair', { note: 'checked' });
-  expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('is called again')]]);
 });
 
 test.for<[string, (store: KindNode['sim']['store']) => void]>([

@@ -28,8 +28,8 @@ const OUTPUT_CHOICES = [
 /** A retry without `outputs`. */
 const NO_CHOICE = [
   'try',
-  'Try the output first',
-  'If the machine throws on it, or has another version, the step is called again.',
+  'Use it only under the same version',
+  'The step is not called again. If the output is from another version of the machine, the retry is refused.',
 ] as const;
 
 /** `areKept` is false if the page does not know whether any output is kept. */

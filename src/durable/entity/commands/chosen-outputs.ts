@@ -3,6 +3,7 @@
  * module applies the option `outputs` of `retry`, which says whether to use or to discard those
  * outputs.
  */
+import { thrownText } from '../../../errors/short-text.ts';
 import { namedSteps } from '../../../errors/steps.ts';
 import type { OfferedOutput } from '../../executor/logic/output-replay.ts';
 import { renamed, stagesOf } from '../../executor/migration/migrations.ts';
@@ -23,6 +24,33 @@ interface ChosenOutputs {
    * can be applied to every output.
    */
   readonly refusal: string | null;
+}
+
+/**
+ * Why the entity must not resume until the operator has chosen what happens to these outputs. Null
+ * if all are from the current version of the machine, which is then given them.
+ */
+export function versionRefusal(
+  outputs: readonly KeptOutput[] | undefined,
+  { version }: Pick<ReconciledKind, 'version'>,
+): string | null {
+  const paths = outputs?.flatMap((kept) => (kept.version === version ? [] : kept.path)) ?? [];
+  if (paths.length === 0) return null;
+  return `the kept output of ${namedSteps(paths)} is from another version of the machine: retry with outputs: 'use' (--outputs use) to pass it on, or with outputs: 'discard' to repeat the call`;
+}
+
+/** The error for a `retry` or a `repair` after which the entity has halted again with `outputs`. */
+export function haltedWithOutputs(
+  cause: unknown,
+  outputs: readonly KeptOutput[],
+  isRepair: boolean,
+): Error {
+  const steps = namedSteps(outputs.map(({ path }) => path));
+  const orRepair = isRepair ? ', or name its step in `newKeys` (--new-key)' : '';
+  const remedy = `To repeat the call, retry with outputs: 'discard' (--outputs discard)${orRepair}`;
+  return new Error(`${thrownText(cause)}. The output of ${steps} is still kept. ${remedy}`, {
+    cause,
+  });
 }
 
 /** @throws UnreadableRecordError */

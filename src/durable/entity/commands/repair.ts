@@ -5,6 +5,7 @@ import type { Command, CommandMachine, LaunchOptions } from '../requests/command
 import { answered, failed, type Outcome } from '../requests/outcome.ts';
 import type { Repair } from '../requests/repair-request.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
+import { versionRefusal } from './chosen-outputs.ts';
 
 export class RepairCommand implements Command {
   isActive = false;
@@ -15,21 +16,22 @@ export class RepairCommand implements Command {
   readonly #parts: EntityParts;
 
   constructor({ repair }: CommandRequest<'repair'>, parts: EntityParts) {
-    this.launchOptions = { repair, rejected: [] };
+    this.launchOptions = { repair };
     this.#parts = parts;
   }
 
   whenHalted(): Outcome | 'resume' {
     const { record, assignment, host } = this.#parts;
+    const refusal = versionRefusal(record.readableEnvelope?.outputs, assignment.kind);
+    if (refusal) return failed('unexpected', 'no', new TypeError(refusal));
     const answer = answerTo(this.launchOptions.repair, record, assignment.kind, host);
     this.isActive = answer === null;
     return answer ?? 'resume';
   }
 
-  run({ execution, startFailure }: CommandMachine): Outcome {
+  run({ startFailure }: CommandMachine): Outcome {
     if (startFailure) return failed('threw', 'no', startFailure.cause);
-    const discards = this.isActive && execution?.replay?.hasUnusable;
-    return answered({ value: discards ? 'discarded' : this.isActive });
+    return answered({ value: this.isActive });
   }
 
   /** A repair adds no note to the history, because it is recorded there as a transition. */

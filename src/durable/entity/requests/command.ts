@@ -8,7 +8,7 @@ import type { Execution } from '../../executor/execution.ts';
 import type { Refusal } from '../../executor/refusal.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import type { Envelope } from '../../record/envelope.ts';
-import type { OutputChoice, StepCall } from '../../record/kept-outputs.ts';
+import type { OutputChoice } from '../../record/kept-outputs.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import type { Outcome } from './outcome.ts';
 import type { Repair } from './repair-request.ts';
@@ -20,12 +20,6 @@ export interface LaunchOptions {
   readonly edit?: (record: EntityRecord) => EntityRecord;
   /** The `atMostOnce` calls whose repetition an operator has confirmed. */
   readonly confirmed?: readonly unknown[];
-  /**
-   * The step calls whose outputs were kept at the halt, and on which the machine has since thrown.
-   * The runner appends to this list, and those steps are then called again. The field is absent if
-   * the command does not allow that.
-   */
-  readonly rejected?: StepCall[];
   /**
    * Whether the operator has chosen to use or to discard the step outputs that were kept at the
    * halt.

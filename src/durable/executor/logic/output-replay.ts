@@ -7,8 +7,6 @@ import { isSameCall, type KeptOutput, type StepCall } from '../../record/kept-ou
 
 const CAUSES = {
   version: 'it is from another version of the machine',
-  repaired: 'a repair has changed the input of the step',
-  rejected: 'the machine has failed on it, so the step is called again',
   discarded: 'the retry has asked for another call',
   unwanted: 'the machine no longer waits for that call',
 } as const;
@@ -16,38 +14,24 @@ const CAUSES = {
 export interface OfferedOutput {
   readonly kept: KeptOutput;
   /** Why the step must not use this output. Null if it may. */
-  readonly obstacle: 'version' | 'repaired' | 'rejected' | 'discarded' | null;
+  readonly obstacle: 'version' | 'discarded' | null;
 }
 
 export class OutputReplay {
-  /**
-   * The kept output that the machine is processing, or on which it has thrown. It is set only for
-   * steps that may be called again, which excludes those with `atMostOnce`.
-   */
-  taking: KeptOutput | null = null;
-  /**
-   * The most recent value of `taking` since the last write. If the next record cannot be stored,
-   * this output may be the cause.
-   */
-  lastTaken: KeptOutput | null = null;
-  readonly hasUnusable: boolean;
   #offered: readonly OfferedOutput[];
   #discarded: readonly OfferedOutput[] = [];
 
   constructor(offered: readonly OfferedOutput[]) {
     this.#offered = offered;
-    this.hasUnusable = offered.some(({ obstacle }) => obstacle !== null);
   }
 
   outputFor(call: StepCall): KeptOutput | undefined {
     return this.#offered.find(({ kept, obstacle }) => !obstacle && isSameCall(kept, call))?.kept;
   }
 
-  take(kept: KeptOutput, isRepeatable: boolean): void {
-    this.ended(kept);
-    if (!isRepeatable) return;
-    this.taking = kept;
-    this.lastTaken = kept;
+  /** The outputs of the calls in `open`, which are the restored step calls that have not ended. */
+  outputsOf(open: readonly StepCall[]): readonly KeptOutput[] {
+    return this.#offered.flatMap(({ kept }) => (isAmong(kept, open) ? kept : []));
   }
 
   /**
@@ -65,9 +49,7 @@ export class OutputReplay {
    */
   store(open: readonly StepCall[]): readonly KeptOutput[] | undefined {
     const stays = ({ kept, obstacle }: OfferedOutput) =>
-      obstacle !== 'repaired' &&
-      obstacle !== 'discarded' &&
-      open.some(({ key, attempt }) => key === kept.key && attempt === kept.attempt);
+      obstacle !== 'discarded' && isAmong(kept, open);
     this.#discarded = this.#offered.filter((each) => !stays(each));
     this.#offered = this.#offered.filter(stays);
     return this.#offered.length > 0 ? this.#offered.map(({ kept }) => kept) : undefined;
@@ -78,9 +60,13 @@ export class OutputReplay {
    * without using it.
    */
   stored(): readonly Error[] {
-    this.lastTaken = null;
     return this.#discarded.map(
       ({ kept, obstacle }) => new OutputDiscardedError(kept, CAUSES[obstacle ?? 'unwanted']),
     );
   }
+}
+
+/** It ignores the step's path and name, which a migration may have changed. */
+function isAmong(kept: KeptOutput, calls: readonly StepCall[]): boolean {
+  return calls.some(({ key, attempt }) => key === kept.key && attempt === kept.attempt);
 }

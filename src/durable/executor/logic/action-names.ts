@@ -31,6 +31,7 @@ import {
 } from '../../unnamed-matching/inline-actions.ts';
 import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
+import { headerKey } from './header-key.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';
 
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;
@@ -156,7 +157,10 @@ export class ActionNames {
   }
 
   /** Wraps a call of an action as an effect, which runs once the record is stored. */
-  effect(exec: Exec, { host, self, transition, info, params, key = host.nextKey() }: Call): Effect {
+  effect(
+    exec: Exec,
+    { host, self, transition, info, params, key = headerKey(host.nextKey()) }: Call,
+  ): Effect {
     const named = this.#names.get(exec);
     const name = named?.name;
     if (name === undefined) this.#warnOfNoName(host, exec);

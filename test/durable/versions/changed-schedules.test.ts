@@ -55,12 +55,14 @@ test.each([
   [MONTHLY, DAILY, '2027-04-01T06:00Z', '2027-03-03T06:00Z'],
   [DAILY, MONTHLY, '2027-03-03T06:00Z', '2027-04-01T06:00Z'],
 ])(
-  'a change of a `cron` delay from %s to %s is reported, and does not move the stored deadline',
+  'a change of a `cron` delay from %s to %s is reported outside `keepAwake`, and does not move the stored deadline',
   async (old, next, due, match) => {
-    const { deploy, kindWith } = await deployed(old);
+    const { deploy, sim, kindWith } = await deployed(old, []);
+    await sim.settle(deploy.tell('reports', 'sales', ['look']));
     const remedy =
       "to move the deadline, raise version to 2, with migrate: { 1: { reschedule: ['next'] } }";
     await deploy.serve(kindWith(next));
+    await sim.settle(deploy.tell('reports', 'sales', ['look']));
     expect(deploy.told).toEqual([
       expect.stringContaining(`ends at ${due}, but the next match of '${next}' in UTC is ${match}`),
     ]);
@@ -68,6 +70,20 @@ test.each([
       ok: true,
       warnings: [{ reason: 'changed_schedule', name: 'next', keys: ['sales'], remedy }],
     });
+  },
+);
+
+test.each([
+  [MONTHLY, DAILY, ['sales 03-03T06:00']],
+  [DAILY, MONTHLY, []],
+])(
+  'an entity in `keepAwake` follows a change from %s to %s without a warning',
+  async (old, next, expected) => {
+    const { deploy, sim, kindWith, runs } = await deployed(old);
+    expect(linesOf(await deploy.check(kindWith(next)))).toEqual([]);
+    await deploy.serve(kindWith(next));
+    await sim.skip(DAY_MS);
+    expect([runs, deploy.told]).toEqual([expected, []]);
   },
 );
 

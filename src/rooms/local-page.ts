@@ -18,7 +18,7 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   const unknownStates = query.states.filter((state) => !paths.has(`.${state}`));
   const page: Result<'list'> = { shards, items: [], isCut: false, unknownStates };
   let size = 0;
-  for (const room of firstRooms(host.rooms.values(), { ...query, shards })) {
+  for (const room of firstRooms(host.rooms.valuesAfter(query.after), { ...query, shards })) {
     const bytes = listedState(room);
     size += Buffer.byteLength(room.key) + bytes.length;
     page.isCut = size > MOVES.partBytes && page.items.length > 0;
@@ -28,26 +28,14 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   return [page];
 }
 
-/**
- * Returns up to `limit` matching rooms with the lowest keys. To bound its cost, it never sorts more
- * than twice that many at a time.
- */
-function firstRooms(rooms: Iterable<Room>, { shards, states, after, limit }: Query): Room[] {
+function firstRooms(rooms: Iterable<Room>, { shards, states, limit }: Query): Room[] {
   const wanted = new Set(shards);
-  let found: Room[] = [];
-  let lastKey: string | undefined;
+  const found: Room[] = [];
   for (const room of rooms) {
-    if (room.key <= after || (lastKey !== undefined && room.key > lastKey)) continue;
     if (!room.exists || !wanted.has(room.subscription.shard)) continue;
     const isIn = (state: string) => matchesState(state, room.state?.value as StateValue);
     if (states.length > 0 && !states.some(isIn)) continue;
-    if (found.push(room) < 2 * limit) continue;
-    found = firstByKey(found, limit);
-    lastKey = found.at(-1)?.key;
+    if (found.push(room) >= limit) break;
   }
-  return firstByKey(found, limit);
-}
-
-export function firstByKey<T extends { readonly key: string }>(items: T[], limit: number): T[] {
-  return items.sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, limit);
+  return found;
 }

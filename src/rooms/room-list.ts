@@ -9,7 +9,6 @@ import { preview } from '../errors.ts';
 import { DURABLE, LISTS } from '../limits/durable.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { checkAskOptions, checkedQuery } from './call-arguments.ts';
-import { firstByKey } from './local-page.ts';
 import { failure, STATE } from './protocol.ts';
 import type { RoomClient } from './room-client.ts';
 import { roomError } from './room-errors.ts';
@@ -57,7 +56,7 @@ export async function listRooms(
     // A state is unknown only if no node's machine has it, since during a deploy the nodes may run
     // different machines.
     unknownStates = unknownStates.filter((state) => page.unknownStates.includes(state));
-    found = firstByKey([...found, ...items], query.limit);
+    found = [...found, ...items].sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, query.limit);
     if (found.reduce((sum, { bytes }) => sum + bytes.length, 0) > ROOMS.maxListBytes) {
       throw error('too_large', `the page has over ${ROOMS.maxListBytes} bytes. Lower \`limit\``);
     }

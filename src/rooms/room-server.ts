@@ -26,6 +26,7 @@ import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
 import { askIf } from './conditional-ask.ts';
 import type { Journals } from './journal.ts';
 import { localPage } from './local-page.ts';
+import { OrderedMap } from './ordered-map.ts';
 import { type Answer, ASK_IF, type AskIf, failure, type Outcome, threw } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomChecks } from './room-checks.ts';
@@ -43,7 +44,7 @@ export class RoomServer implements RoomHost, Adopter {
   readonly journals: Journals;
   readonly checks: RoomChecks;
   readonly ifThrows: RoomHost['ifThrows'];
-  readonly rooms = new Map<string, Room>();
+  readonly rooms = new OrderedMap<Room>();
   readonly outwaitsRequests = true;
   readonly #kind: RoomKind;
   readonly #sweep: Pause;

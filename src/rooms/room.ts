@@ -18,6 +18,7 @@ import type { ShardSubscription } from '../sharding/requests/shard-subscription.
 import type { HandlerContext } from '../sharding/requests/transport.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import { Journal, type Journals } from './journal.ts';
+import type { OrderedMap } from './ordered-map.ts';
 import {
   type Failure,
   failure,
@@ -42,7 +43,7 @@ export type RoomHost = MachineOwner['host'] & {
    */
   readonly moveCodec: RoomCodec;
   readonly journals: Journals;
-  readonly rooms: Map<string, Room>;
+  readonly rooms: OrderedMap<Room>;
 };
 
 export class Room implements HeldKey, LocalActor, MachineOwner {

@@ -1,6 +1,6 @@
 /** Helpers for reading the inbox one page at a time, which the stores share. */
 import { DURABLE } from '../../limits/durable.ts';
-import type { InboxPosition, WaitingQuery } from './entity-store.ts';
+import type { InboxPosition, WaitingQuery, WaitingRow } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
 
 /**
@@ -20,19 +20,25 @@ export function firstMessages<Row extends { readonly bytes: number }>(
  *
  * `seekAfter` must return the first (shard, key) pair in the inbox index that follows `from`. To
  * jump to the start of a shard, this function passes the key '', which sorts before all real keys.
+ * `oldest` must return the first `limit` rows in the given shards whose id exceeds `afterId`.
  */
 export function walkInbox(
-  { shards, after, limit }: WaitingQuery,
-  seekAfter: (from: InboxPosition) => InboxPosition | undefined,
-): { readonly keys: readonly InboxPosition[]; readonly next: InboxPosition | null } {
+  { shards, after, afterId, limit }: WaitingQuery,
+  seekAfter: (from: InboxPosition) => WaitingRow | undefined,
+  oldest: (afterId: number, shards: ReadonlySet<number>) => readonly WaitingRow[],
+): { readonly keys: readonly WaitingRow[]; readonly next: InboxPosition | null } {
   const own = new Set([-1, ...shards]);
-  const keys: InboxPosition[] = [];
+  if (afterId !== undefined) {
+    const keys = oldest(afterId, own).map(({ shard, key, id }) => ({ shard, key, id }));
+    return { keys, next: keys[limit - 1] ?? null };
+  }
+  const keys: WaitingRow[] = [];
   let at = after ?? { shard: -1, key: '' };
   for (let step = 0; step < limit; step += 1) {
     const found = seekAfter(own.has(at.shard) ? at : { shard: at.shard + 1, key: '' });
     if (found === undefined) return { keys, next: null };
     at = { shard: found.shard, key: found.key };
-    if (own.has(at.shard)) keys.push(at);
+    if (own.has(at.shard)) keys.push({ ...at, id: found.id });
   }
   return { keys, next: at };
 }

@@ -34,3 +34,35 @@ test.each([
   poll.stop();
   expect(looks).toEqual([10, 10 + tookMs + restMs]);
 });
+
+test('after an overflow, notified creations follow those that did not fit, and events do not', async () => {
+  const clock = new TestClock();
+  const woken: string[] = [];
+  let isFull = true;
+  const waking = {
+    add: (key: string) => !isFull && woken.push(key) > 0,
+    isAwake: () => false,
+    hasRoom: () => true,
+    room: async () => {},
+  };
+  const rows = [
+    { shard: 1, key: 'later', id: 2, status: null },
+    { shard: 2, key: 'dropped', id: 1, status: null },
+  ];
+  const store = {
+    waitingKinds: async () => [{ kind: 'jobs', isParked: false }],
+    waiting: async () => ({ keys: rows, next: null }),
+    park: async () => 0,
+  };
+  const shardsOf = () => [1, 2];
+  const poll = new InboxPoll({ store, clock, wakingOf: () => waking, shardsOf, found() {} });
+  poll.notify('jobs', 'dropped', 'creation', waking);
+  isFull = false;
+  poll.notify('jobs', 'later', 'creation', waking);
+  poll.notify('jobs', 'event', 'event', waking);
+  clock.runNext();
+  await new Promise((next) => setImmediate(next));
+  poll.notify('jobs', 'last', 'creation', waking);
+  poll.stop();
+  expect(woken).toEqual(['event', 'dropped', 'later', 'last']);
+});

@@ -860,6 +860,29 @@ export function storeContract(
       expect(next).not.toBeNull();
     });
 
+    test('with `afterId`, returns the later rows of the kind and the shards, oldest first', async () => {
+      const { on, send } = await post();
+      const places = [
+        ['z', 3],
+        ['far', 1],
+        ['b', -1],
+        ['z', 3],
+        ['a', 3],
+      ] as const;
+      for (const [key, shard] of places) {
+        await send([newMessage(key, 'm', { shard }), newMessage(key, 'm', { kind: 'others' })]);
+      }
+      const query = { ...POLL, shards: [3], limit: 3 };
+      const first = await on.waiting({ ...query, afterId: 0 });
+      const second = await on.waiting({ ...query, afterId: first.keys[2]?.id ?? 0 });
+      expect([first, second].map(({ keys, next }) => [keys.map(({ key }) => key), !!next])).toEqual(
+        [
+          [['z', 'b', 'z'], true],
+          [['a'], false],
+        ],
+      );
+    });
+
     test('reports the status of each receiver', async () => {
       const { on, write, send } = await post();
       for (const status of ['active', 'done', 'halted', 'unreadable'] as const) {
@@ -1797,12 +1820,12 @@ function answers(length: number) {
 async function waitingKeys(
   on: StoreSession,
   changes: Partial<WaitingQuery> = {},
-): Promise<WaitingPage['keys']> {
-  const found: WaitingPage['keys'][number][] = [];
+): Promise<Omit<WaitingPage['keys'][number], 'id'>[]> {
+  const found: Omit<WaitingPage['keys'][number], 'id'>[] = [];
   let after: InboxPosition | null = null;
   for (let page = 0; page < 99; page += 1) {
     const { keys, next }: WaitingPage = await on.waiting({ ...POLL, ...changes, after });
-    found.push(...keys);
+    found.push(...keys.map(({ id: _, ...rest }) => rest));
     if (next === null) return found;
     after = next;
   }

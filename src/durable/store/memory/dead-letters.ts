@@ -1,4 +1,5 @@
 import { DURABLE } from '../../../limits/durable.ts';
+import { SortedSet } from '../../../support/sorted-set.ts';
 import { compareStrings } from '../comparators.ts';
 import type { DeadLetterRow, RefusedRow } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
@@ -10,7 +11,6 @@ import {
 } from '../letters.ts';
 import type { CleanTally, DeadLetterCutoffs } from '../retention-session.ts';
 import type { Message } from './inbox.ts';
-import { SortedSet } from './sorted-set.ts';
 
 interface Addressee {
   readonly kind: string;

@@ -1,9 +1,9 @@
 import { DURABLE } from '../../../limits/durable.ts';
+import { SortedSet } from '../../../support/sorted-set.ts';
 import { compareStrings } from '../comparators.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
 import type { CleanTally, RetentionRow } from '../retention-session.ts';
-import { SortedSet } from './sorted-set.ts';
 
 interface Owner {
   readonly kind: string;

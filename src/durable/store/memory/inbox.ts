@@ -1,10 +1,16 @@
 import { DURABLE } from '../../../limits/durable.ts';
+import { SortedSet } from '../../../support/sorted-set.ts';
 import { ByKind } from '../../support/by-kind.ts';
 import { compareStrings } from '../comparators.ts';
-import type { InboxPosition, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';
+import type {
+  InboxPosition,
+  InboxRow,
+  RelayBatch,
+  WaitingKind,
+  WaitingQuery,
+} from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
 import { bytesOfMessage } from '../storable.ts';
-import { SortedSet } from './sorted-set.ts';
 
 type RelayedRow = RelayBatch['rows'][number];
 
@@ -143,11 +149,21 @@ export class Inbox {
     return [...found.from(() => true)];
   }
 
-  seekAfter(kind: WaitingKind, from: InboxPosition): InboxPosition | undefined {
+  seekAfter(kind: WaitingKind, from: InboxPosition): Message | undefined {
     const found = this.#byPosition.first(
       (each) => (byKind(each, kind) || byPosition(each, from)) > 0,
     );
     return found && byKind(found, kind) === 0 ? found : undefined;
+  }
+
+  oldest(query: WaitingQuery, afterId: number, shards: ReadonlySet<number>): readonly Message[] {
+    const found: Message[] = [];
+    // A map keeps the order of insertion, which is that of the ids.
+    for (const each of this.#byId.values()) {
+      const isWanted = each.id > afterId && byKind(each, query) === 0 && shards.has(each.shard);
+      if (isWanted && found.push(each) === query.limit) break;
+    }
+    return found;
   }
 
   park(kind: string, positions: readonly InboxPosition[]): number {

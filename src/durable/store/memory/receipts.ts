@@ -1,7 +1,7 @@
 import { DURABLE } from '../../../limits/durable.ts';
+import { SortedSet } from '../../../support/sorted-set.ts';
 import { compareStrings } from '../comparators.ts';
 import type { StoredReceipt } from '../entity-store.ts';
-import { SortedSet } from './sorted-set.ts';
 
 class ReceiptRow {
   readonly entity: string;

@@ -346,19 +346,14 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async waiting(query: WaitingQuery): Promise<WaitingPage> {
-    const { kind, isParked, shards, after, limit } = query;
+    const { kind, isParked, shards, after, afterId, limit } = query;
     const own = new Set([-1, ...shards]);
     const from = after ?? { shard: -1, key: '' };
-    const rows = await this.#poll(sql.WAITING, [
-      kind,
-      `${isParked}`,
-      int8Array([...own]),
-      `${from.shard}`,
-      from.key,
-      `${limit}`,
-    ]);
-    const steps = rows.map(([shard, key, status]) => {
-      return { shard: Number(shard), key: key ?? '', status: statusIn(status) };
+    const cursor = afterId === undefined ? [`${from.shard}`, from.key] : [`${afterId}`];
+    const values = [kind, `${isParked}`, int8Array([...own]), ...cursor, `${limit}`];
+    const rows = await this.#poll(afterId === undefined ? sql.WAITING : sql.WAITING_BY_AGE, values);
+    const steps = rows.map(([shard, key, id, status]) => {
+      return { shard: Number(shard), key: key ?? '', id: Number(id), status: statusIn(status) };
     });
     const { shard, key } = steps.at(-1) ?? from;
     return {

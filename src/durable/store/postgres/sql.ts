@@ -184,30 +184,40 @@ select kind, parked, bool_or(packed) from (
   where cluster = $1 and source = '' and cargo is not null
 ) k group by kind, parked`;
 
+const statusOf = (key: string) =>
+  entityOf(
+    `case when body is not null
+    then coalesce(status, case when halted is not null then 'halted' end) end`,
+    '$2',
+    key,
+  );
+
 /**
  * Finds the keys that have waiting messages, with a skip scan of the inbox index. For this node's
  * shards ($4), it returns one row per key. For any other shard, it returns only the first key and
  * then skips to the next shard. The scan starts after shard $5 and key $6.
  */
 export const WAITING = `
-with recursive walk (shard, key, step) as (
-  select $5::integer, $6::text collate "C", 0
+with recursive walk (shard, key, id, step) as (
+  select $5::integer, $6::text collate "C", 0::bigint, 0
   union all
-  select i.shard, i.key, w.step + 1 from walk w cross join lateral (
-    select shard, key from chartmesh_inbox
+  select i.shard, i.key, i.id, w.step + 1 from walk w cross join lateral (
+    select shard, key, id from chartmesh_inbox
     where shard >= -1 and cluster = $1 and kind = $2 and parked = $3::boolean and (shard, key) > (
       case when w.shard = any ($4::bigint[]) then w.shard else w.shard + 1::bigint end,
       case when w.shard = any ($4::bigint[]) then w.key else '' end)
     order by shard, key limit 1
   ) i where w.step < $7::integer
 )
-select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
-  `case when body is not null
-    then coalesce(status, case when halted is not null then 'halted' end) end`,
-  '$2',
-  'walk.key',
-)}) end
+select shard, key, id, case when shard = any ($4::bigint[]) then (${statusOf('walk.key')}) end
 from walk where step > 0 order by step`;
+
+/** The rows after the id $5, oldest first. The sum keeps the planner from the other indexes. */
+export const WAITING_BY_AGE = `
+select shard, key, id, (${statusOf('i.key')}) from chartmesh_inbox i
+where id > $5::bigint and cluster = $1 and kind = $2 and parked = $3::boolean
+  and shard + 0 = any ($4::bigint[])
+order by id limit $6::integer`;
 
 /**
  * Marks the inbox rows of the given keys as parked, which makes the frequent poll ignore them. This

@@ -198,10 +198,14 @@ export const FIRST_KIND = firstPollEntry('kind, parked', 'true');
 export const NEXT_KIND = firstPollEntry('kind, parked', 'kind > :kind');
 export const HAS_PARKED = firstPollEntry('1', 'kind = :kind and parked = 1');
 export const NEXT_KEY = firstPollEntry(
-  'shard, key',
+  'shard, key, id',
   `${OF_POLL} and shard = :shard and key > :key`,
 );
-export const NEXT_SHARD = firstPollEntry('shard, key', `${OF_POLL} and shard > :shard`);
+export const NEXT_SHARD = firstPollEntry('shard, key, id', `${OF_POLL} and shard > :shard`);
+export const OLDEST_MESSAGES = `
+select shard, key, id from chartmesh_inbox not indexed
+where id > :afterId and ${OF_POLL} and shard in (select value from json_each(:shards))
+order by id limit :limit`;
 
 export const PARK = `
 update chartmesh_inbox set parked = 1 where id in (

@@ -7,6 +7,7 @@ import type {
   WaitingKind,
   WaitingPage,
   WaitingQuery,
+  WaitingRow,
   WriteRequest,
 } from '../entity-store.ts';
 import { firstMessages, walkInbox } from '../inbox-pages.ts';
@@ -93,22 +94,20 @@ export class SqliteInbox {
   }
 
   waiting(query: WaitingQuery): WaitingPage {
-    const { kind } = query;
+    const { kind, limit } = query;
     const parked = Number(query.isParked);
-    const { keys, next } = walkInbox(query, ({ shard, key }) => {
-      const [inShard] = this.#statements.all<InboxPosition>(sql.NEXT_KEY, {
-        kind,
-        parked,
-        shard,
-        key,
-      });
-      return (
-        inShard ?? this.#statements.all<InboxPosition>(sql.NEXT_SHARD, { kind, parked, shard })[0]
-      );
-    });
-    const withStatus = ({ shard, key }: InboxPosition): WaitingKey => {
+    const rows = (text: string, values: object) =>
+      this.#statements.all<WaitingRow>(text, { kind, parked, ...values });
+    const { keys, next } = walkInbox(
+      query,
+      ({ shard, key }) =>
+        rows(sql.NEXT_KEY, { shard, key })[0] ?? rows(sql.NEXT_SHARD, { shard })[0],
+      (afterId, shards) =>
+        rows(sql.OLDEST_MESSAGES, { afterId, shards: JSON.stringify([...shards]), limit }),
+    );
+    const withStatus = ({ shard, key, id }: WaitingRow): WaitingKey => {
       const [row] = this.#statements.all<Pick<WaitingKey, 'status'>>(sql.STATUS, { kind, key });
-      return { shard, key, status: row?.status ?? null };
+      return { shard, key, id, status: row?.status ?? null };
     };
     return { keys: keys.map(withStatus), next };
   }

@@ -92,7 +92,8 @@ describePostgres('the frequent statements read few rows', () => {
     expect([...due, ...(await session.due([SHARD], NOW, 10, late))]).toHaveLength(20);
     expect(await session.waitingKinds()).toEqual([{ kind: 'orders', isParked: false }]);
     const query = { kind: 'orders', isParked: false, shards: [3], after: null, limit: 10 };
-    expect((await session.waiting(query)).keys).toHaveLength(10);
+    const [oldest] = (await session.waiting(query)).keys;
+    expect((await session.waiting({ ...query, afterId: oldest?.id ?? 0 })).keys).toHaveLength(10);
     expect(await session.park('orders', [{ shard: 3, key: 'o9001' }])).toBe(1);
     expect(await session.deadLetters('orders', 10)).toHaveLength(10);
     expect(await session.states('orders')).toEqual(['open']);

@@ -49,6 +49,12 @@ describeSqlite('a statement that the SQLite store runs often', () => {
     expect(steps).toContain(index);
     expect(steps).not.toMatch(/SCAN|TEMP B-TREE/);
   });
+
+  test('finds the oldest messages by the primary key, and sorts nothing', async () => {
+    const steps = (await reads(sql.OLDEST_MESSAGES)).join('\n');
+    expect(steps).toContain('PRIMARY KEY (rowid>?)');
+    expect(steps).not.toMatch(/SCAN chartmesh|TEMP B-TREE/);
+  });
 });
 
 describeSqlite("the counts of a kind's entities in SQLite", () => {

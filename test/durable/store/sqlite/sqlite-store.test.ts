@@ -153,7 +153,9 @@ describeSqlite('the store in a file of SQLite', () => {
     expect(() => add("'a' || char(0)", `'{"type":"pay"}'`)).toThrow('CHECK');
     database.close();
     const query = { kind: 'orders', isParked: false, shards: [], after: null, limit: 9 };
-    expect((await session.waiting(query)).keys).toEqual([{ shard: -1, key: 'a', status: null }]);
+    expect((await session.waiting(query)).keys).toMatchObject([
+      { shard: -1, key: 'a', status: null },
+    ]);
     const { inbox } = await session.read({
       kind: 'orders',
       key: 'a',

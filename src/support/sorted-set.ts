@@ -5,8 +5,8 @@
 const MAX_CHUNK = 256;
 
 /**
- * A sorted set without duplicates, used for the indexes of the memory store. The sort key of a
- * value must not change while the value is in the set.
+ * A sorted set without duplicates. The sort key of a value must not change while the value is in
+ * the set.
  */
 export class SortedSet<Value> {
   readonly #compare: (a: Value, b: Value) => number;

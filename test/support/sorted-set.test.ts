@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SortedSet } from '../../../../src/durable/store/memory/sorted-set.ts';
+import { SortedSet } from '../../src/support/sorted-set.ts';
 
 /** Each number below a prime once, in a shuffled order. */
 const shuffled = (prime: number) => Array.from({ length: prime }, (_, at) => (at * 7_001) % prime);

@@ -16,10 +16,9 @@ import { EntityRef } from '../actors/refs/entity-ref.ts';
 import { answerOf, targetOf } from '../actors/refs/reply.ts';
 import { isThenable } from '../codec/realm.ts';
 import { isDelayed, isSent, raisedType, stoppedChild, unnamedChild } from '../xstate/actions.ts';
-import { logicOf, replaceLogic } from '../xstate/actors.ts';
+import { replaceLogic } from '../xstate/actors.ts';
 import { isStandIn } from '../xstate/children.ts';
-import { copyOf, ownInitialSnapshot } from '../xstate/initial-context.ts';
-import { replaceInspector } from '../xstate/inspection.ts';
+import { copyOf } from '../xstate/initial-context.ts';
 import {
   endsByCompletion,
   endsByValue,
@@ -27,10 +26,11 @@ import {
   hasTransition,
   isInternalEvent,
 } from '../xstate/logic.ts';
+import { withRules, wrappingChildren } from '../xstate/machine-rules.ts';
 import { isMachine } from '../xstate/machines.ts';
 import { type MachineTime, withClock } from '../xstate/running-clock.ts';
 import { historyFor } from '../xstate/snapshots.ts';
-import { isTarget, type System, sendTo } from '../xstate/systems.ts';
+import { isTarget, sendTo } from '../xstate/systems.ts';
 import {
   dropFinished,
   noteSource,
@@ -62,26 +62,7 @@ export interface Guard {
 
 /** Returns the logic for one root actor. Its descendants are wrapped as XState creates them. */
 export function guardedMachine(machine: AnyStateMachine, guard: Guard): AnyStateMachine {
-  const logic = guarded(machine, guard);
-  const { getInitialSnapshot, restoreSnapshot } = logic;
-  logic.getInitialSnapshot = (scope, input) => {
-    guardChildren(scope.system, guard);
-    return getInitialSnapshot(scope, input);
-  };
-  logic.restoreSnapshot = (snapshot, scope) => {
-    guardChildren(scope.system, guard);
-    return restoreSnapshot(snapshot, scope);
-  };
-  return logic;
-}
-
-function guardChildren(system: System, guard: Guard): void {
-  const forward = replaceInspector(system, (inspection) => {
-    forward?.(inspection);
-    if (inspection.type !== '@xstate.actor') return;
-    const logic = logicOf(inspection.actorRef);
-    if (!logic) return;
-    const child = inspection.actorRef as AnyActorRef;
+  return wrappingChildren(guarded(machine, guard), (child, logic) => {
     const wrapped = hasOwnTransitions(logic) ? guarded(logic, guard) : logic;
     guard.created(child);
     noteSource(child, logic);
@@ -102,10 +83,11 @@ function hasOwnTransitions(logic: AnyActorLogic): boolean {
 
 function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLogic {
   let held: HeldEffects | undefined;
+  const ruled = withRules(logic);
   const wrapper: TLogic = Object.create(logic);
   wrapper.getInitialSnapshot = (scope, input) => {
     const first = new HeldEffects(scope, guard);
-    return first.listed(ownInitialSnapshot(logic, first.scope, input));
+    return first.listed(ruled.getInitialSnapshot(first.scope, input));
   };
   if (isMachine(logic)) {
     wrapper.getPersistedSnapshot = (snapshot, options) =>
@@ -128,7 +110,7 @@ function guarded<TLogic extends AnyActorLogic>(logic: TLogic, guard: Guard): TLo
       const from = guard.isRetry(scope.self, event)
         ? { ...before, context: copyOf(before.context) }
         : before;
-      const next = withClock(guard.clock, () => logic.transition(from, event, inner));
+      const next = withClock(guard.clock, () => ruled.transition(from, event, inner));
       const after = held.listed(next);
       if (after.children !== before.children) checkNewChildren(before, after);
       dropFinished(after, event);

@@ -8,8 +8,9 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { checkOptionNames, timeOption } from '../sharding/requests/options.ts';
+import { checkDefinition } from '../xstate/definition-mistakes.ts';
 import { spawnedBy } from '../xstate/logic.ts';
-import { coreOf, invokedBy, type StateNode, statesOf } from '../xstate/machines.ts';
+import { actionsOf, coreOf, invokedBy, statesOf } from '../xstate/machines.ts';
 import { checkXState } from '../xstate/probe.ts';
 import { refuseXState6 } from '../xstate/unsupported.ts';
 import type { RoomKind } from './room-types.ts';
@@ -25,7 +26,7 @@ const STORED_HELPERS = [
   ['askEntity', Symbol.for('chartmesh.askEntity')],
 ] as const;
 
-/** @throws InvalidShardingOptionError, UnsupportedXStateError */
+/** @throws InvalidShardingOptionError, InvalidArgumentError, UnsupportedXStateError */
 export function checkedKind(given: RoomKind): RoomKind {
   const kind: RoomKind = Reflect.get(fieldsOf(given), KIND_OPTIONS) ?? given;
   checkOptionNames(kind, OPTIONS, ['input']);
@@ -51,6 +52,7 @@ function checkMachine(machine: unknown, name: string): void {
     throw new InvalidShardingOptionError('machine must be a state machine of XState 5', machine);
   }
   checkXState();
+  checkDefinition(machine, name);
   for (const each of machinesIn(machine)) {
     for (const [place, part] of partsOf(coreOf(each))) {
       const helper = storedHelperIn(part);
@@ -85,11 +87,6 @@ function* partsOf({ root, implementations }: AnyStateMachine): Generator<[string
       yield [`the state ${preview(state.id)}`, spawnedBy(part)?.src ?? part];
     }
   }
-}
-
-function actionsOf({ entry, exit, transitions, always = [] }: StateNode): readonly unknown[] {
-  const edges = [...transitions.values(), always].flat();
-  return [...entry, ...exit, ...edges.flatMap(({ actions }) => actions)];
 }
 
 function storedHelperIn(part: unknown): string | undefined {

@@ -64,7 +64,8 @@ const byCluster = new WeakMap<
  * await game.ask({ type: 'begin' });
  * ```
  *
- * @throws InvalidShardingOptionError, UnsupportedXStateError
+ * @throws InvalidShardingOptionError, InvalidArgumentError (a mistake in the machine),
+ *   UnsupportedXStateError
  */
 export function rooms<TMachine extends AnyStateMachine = AnyStateMachine>(
   cluster: MeshCluster,

@@ -29,6 +29,11 @@ export function delayNameOf(action: unknown): string | null {
   return isSending && typeof delay === 'string' ? delay : null;
 }
 
+/** Negative and infinite delays are valid: a deadline may have passed, or may not exist. */
+export function isValidDelay(delay: unknown): delay is number {
+  return typeof delay === 'number' && !Number.isNaN(delay);
+}
+
 /** Whether XState has thrown this error for a `sendParent` in a machine without a parent. */
 export function lacksParent(error: unknown): boolean {
   return String(fieldsOf(error).message).startsWith("Unable to send event to actor '#_parent'");

@@ -63,6 +63,16 @@ export function statesOf(node: StateNode, path = ''): readonly (readonly [string
   return [[path, node], ...children.flatMap(([key, child]) => statesOf(child, `${path}.${key}`))];
 }
 
+/** All transitions of the state, including `always` and `initial`. */
+export function edgesOf({ transitions, always = [], initial }: StateNode) {
+  return [...transitions.values(), always, initial].flat();
+}
+
+/** The actions of the state and of its transitions, as they are written. */
+export function actionsOf(state: StateNode): readonly unknown[] {
+  return [...state.entry, ...state.exit, ...edgesOf(state).flatMap(({ actions }) => actions)];
+}
+
 /** The active states of a machine's snapshot. Any other value has none. */
 export function activeStatesOf(snapshot: unknown): readonly StateNode[] {
   return isMachineSnapshot(snapshot) ? snapshot._nodes : [];
@@ -133,7 +143,37 @@ export function isErrorHandled(actor: AnyActorRef, error: unknown): boolean {
  * `{ src, input }` there.
  */
 export function logicIn(entry: AnyActorLogic | { readonly src: AnyActorLogic }): AnyActorLogic {
-  return 'src' in entry ? entry.src : entry;
+  return entry && 'src' in entry ? entry.src : entry;
+}
+
+interface Child {
+  /**
+   * The segment that this child adds to the names of its actions, such as `/worker` in
+   * `orders/worker:notify`.
+   */
+  readonly step: string;
+  readonly isGetter: boolean;
+  read(): AnyActorLogic;
+}
+
+/**
+ * Lists the actor logic that a machine can start: the entries of its `setup({ actors })`, and the
+ * logic that its states invoke inline.
+ */
+export function childrenOf(machine: AnyStateMachine): readonly Child[] {
+  const { root, implementations } = coreOf(machine);
+  const { actors } = implementations;
+  const named = Object.keys(actors).map((src) => ({
+    step: `/${src}`,
+    isGetter: Object.getOwnPropertyDescriptor(actors, src)?.get !== undefined,
+    read: () => logicIn(Reflect.get(actors, src)),
+  }));
+  const inline = statesOf(root).flatMap(([path, state]) =>
+    invokedBy(state)
+      .filter((src) => typeof src !== 'string')
+      .map((logic) => ({ step: `${path}/invoke`, isGetter: false, read: () => logic })),
+  );
+  return [...named, ...inline];
 }
 
 /** The name of the logic in the machine's `setup({ actors })`, if it is there. */

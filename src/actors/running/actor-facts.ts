@@ -8,6 +8,7 @@ import {
   isMachineSnapshot,
 } from 'xstate';
 import { logicOf, phaseOf } from '../../xstate/actors.ts';
+import { restAfter } from '../../xstate/eventless.ts';
 import { endsByValue, hasTransition, STOP_EVENT } from '../../xstate/logic.ts';
 import { isPlanning } from '../../xstate/systems.ts';
 
@@ -25,7 +26,7 @@ export function isEvent(message: unknown): message is { readonly type: string; r
 
 /**
  * Returns an error if a machine has ignored an event, so that an ask can fail immediately. Returns
- * null if an answer may still come. Call this after `actor.send(event)`; `before` is the earlier
+ * null if an answer may still come. Call this after `actor.send(event)`; `first` is the earlier
  * snapshot.
  *
  * An answer may still come if the event matched a transition, which may have forwarded it or kept
@@ -37,12 +38,17 @@ export function isEvent(message: unknown): message is { readonly type: string; r
  */
 export function droppedEvent(
   actor: AnyActorRef,
-  before: unknown,
+  first: unknown,
   event: Event,
   takes = hasTransition,
 ): Error | null {
+  if (!isMachineSnapshot(first)) return null;
+  const rest = restAfter(first);
   // XState repeats the old snapshot when an event changes nothing.
-  if (!isMachineSnapshot(before) || actor.getSnapshot() !== before) return null;
+  if (rest === undefined && actor.getSnapshot() !== first) return null;
+  if (rest && rest.status !== 'active')
+    return new TypeError(`the machine has ended before it could take "${event.type}"`);
+  const before = rest ?? first;
   if (takes(before, event) || getNextTransitions(before).some(isActingAlways)) return null;
   // An actor that has not started queues its events, so a reply may still come.
   if (phaseOf(actor) === 'unstarted') return null;

@@ -4,6 +4,7 @@ import { BehaviorAlreadyRegisteredError, InvalidBehaviorError } from '../../erro
 import { type OptionRules, optionProblem } from '../../errors/option-rules.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
+import { checkDefinition } from '../../xstate/definition-mistakes.ts';
 import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { classifyBehavior } from '../refs/behavior.ts';
 import { RESTART_DEFAULTS, type RestartPolicy, restartProblem } from './restart-policy.ts';
@@ -17,7 +18,7 @@ export interface Behaviors {
    * Lets `spawn` start this behavior on this node: XState logic, a function or a server.
    *
    * @throws BehaviorAlreadyRegisteredError, InvalidBehaviorError (the behavior or the options),
-   *   UnsupportedXStateError
+   *   InvalidArgumentError (a mistake in a machine), UnsupportedXStateError
    */
   register(name: string, behavior: unknown, options?: BehaviorOptions): void;
   /** The behavior of this name, or undefined. */
@@ -49,8 +50,10 @@ export function createBehaviors(): Behaviors {
       if (behaviors.has(name)) throw new BehaviorAlreadyRegisteredError(name);
       if (isClass(behavior)) throw new InvalidBehaviorError(name, `${KINDS}; this is a class`);
       refuseXState6(behavior, `the behavior ${preview(name)}`);
-      if (!classifyBehavior(behavior))
+      const classified = classifyBehavior(behavior);
+      if (!classified)
         throw new InvalidBehaviorError(name, `${KINDS}; this is ${preview(behavior)}`);
+      if (classified.kind === 'logic') checkDefinition(classified.logic, name);
       behaviors.set(name, { behavior, known: checkOptions(name, options) });
     },
     get: (name) => behaviors.get(name)?.behavior,

@@ -4,6 +4,7 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { UnreadableRecordError } from '../../errors/durable.ts';
+import { isValidDelay } from '../../xstate/actions.ts';
 import { rename } from '../../xstate/actors.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import type {
@@ -18,7 +19,7 @@ import type { ActionNames } from './logic/action-names.ts';
 import type { Effect, EffectHost } from './logic/effects.ts';
 import { invoking, MIGRATE_EVENT } from './logic/new-invocations.ts';
 import { isMarked, repeatedWithout, unmarked } from './logic/trimmed.ts';
-import { invalidDelay, isValidDelay } from './logic/valid-delays.ts';
+import { invalidDelay } from './logic/valid-delays.ts';
 import { own } from './migration/migrations.ts';
 import type { Start } from './migration/reconcile.ts';
 

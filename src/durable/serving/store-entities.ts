@@ -11,7 +11,6 @@ import type { StoreHealth } from '../admin/store-health.ts';
 import { StoredKind } from '../admin/stored-kind.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { shortOnceWarningsOf } from '../entity/kind/short-once.ts';
-import { mistakeWarningsOf } from '../executor/logic/definition-mistakes.ts';
 import { HANDING_SHARE } from '../ownership/lease-chart.ts';
 import { ownerMessage } from '../ownership/messages.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -106,8 +105,7 @@ export class StoreEntities {
     this.#parts.feeds.serve(kind);
     // List the kind first, so that the inventory keeps its warnings for `doctor`.
     this.#list(kind);
-    const mistakes = mistakeWarningsOf(kind.machine.source, kind.name);
-    for (const warning of [...mistakes, ...shortOnceWarningsOf(kind)])
+    for (const warning of shortOnceWarningsOf(kind))
       this.#nodeRun.reporter.entityTroubled(kind.name, warning);
   }
 

@@ -8,11 +8,10 @@ describe('a transition fails if a delay is invalid', () => {
     [after, () => Number.NaN, "'due' of 'posts' must be a number of milliseconds, got NaN"],
     [after, () => undefined, "'due' of 'posts' must be a number of milliseconds, got undefined"],
     [after, () => '5', "'due' of 'posts' must be a number of milliseconds"],
-    [after, undefined, "'due' of 'posts' is not in setup({ delays })"],
     [raised, () => Number.NaN, `the delay of "send" in 'posts' must be a number`],
     [raised, () => new Date(0), `the delay of "send" in 'posts' must be a number`],
   ])('and the error names the delay (case %#)', async (config, due, text) => {
-    const kind = kindOf(config, due && { due });
+    const kind = kindOf(config, { due });
     const site = await KindNode.start([kind]);
     await site.create(kind, 'p');
     expect(await site.ask(kind, 'p', 'plan')).toMatchObject({

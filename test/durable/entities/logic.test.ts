@@ -265,17 +265,6 @@ describe('actions', () => {
     expect(troubles).toEqual([expect.stringMatching(/push\(.new.\).*has no name.*setup/)]);
   });
 
-  test('a simulation reports an action that mutates the context', async () => {
-    const machine = createMachine({
-      context: () => ({ lines: [0] }),
-      on: { go: { actions: ({ context }) => void context.lines.push(1) } },
-    });
-    const { ask, sleep, troubles } = await entityOf(machine);
-    await ask(GO);
-    await sleep();
-    expect(troubles).toEqual([expect.stringContaining('changes the context in place')]);
-  });
-
   test('an outside event of the type `chartmesh.effect.failed` is treated as an ordinary event, not as a failed effect', async () => {
     const machine = createMachine({ context: { n: 0 }, on: { '*': { actions: count } } });
     const { entity } = await bothAfter(machine, [{ type: 'chartmesh.effect.failed', error: 'x' }]);

@@ -18,8 +18,7 @@ import type {
 } from 'xstate';
 import { UnreadableRecordError } from '../../../errors/durable.ts';
 import { ActionRejectedError, NotDurableError } from '../../../errors/machines.ts';
-import { firstRuns } from '../../../xstate/first-runs.ts';
-import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
+import { childrenOf, coreOf, isMachine, statesOf } from '../../../xstate/machines.ts';
 import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
 import {
   type Exec,
@@ -29,7 +28,7 @@ import {
   matchInline,
   withCurrentReplyHash,
 } from '../../unnamed-matching/inline-actions.ts';
-import { contextWatch } from './context-watch.ts';
+import { changeBy } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
 import { headerKey } from './header-key.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';
@@ -78,7 +77,6 @@ export class ActionNames {
   readonly #rootName: string;
   readonly #names = new WeakMap<Exec, { readonly name: string; readonly action: Action }>();
   readonly #warned = new Set<string>();
-  readonly #isNew = firstRuns();
 
   constructor(root: AnyActorLogic, name: string) {
     this.#root = root;
@@ -164,22 +162,20 @@ export class ActionNames {
     const named = this.#names.get(exec);
     const name = named?.name;
     if (name === undefined) this.#warnOfNoName(host, exec);
-    const run = () => {
-      const hasChanged =
-        host.watchesContext || this.#isNew(name) ? contextWatch(info.context) : null;
-      const check = () => {
-        if (hasChanged?.()) this.warnOfChange(host, `The action ${labelOf(exec, name)}`);
-      };
+    const call = () => {
       // An entity's actions also get their idempotency key, `key`, which XState's types do not
       // declare.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
-      check();
       // Watch the action's result only if it is a native promise. Calling `then` on another
       // thenable, such as a query builder, would start its query.
-      if (!types.isPromise(result)) return;
-      this.#warnOfPromise(host, labelOf(exec, name));
-      host.attempts.nodeStop?.awaitAction(result);
-      result.then(check, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
+      if (types.isPromise(result)) this.#watchPromise(host, labelOf(exec, name), result);
+    };
+    const run = () => {
+      const change = changeBy(call, info.context);
+      if (change === 'unchanged') return;
+      const what = `The action ${labelOf(exec, name)} changes the context in place, but runs after the state is stored`;
+      if (change === 'changed') throw new NotDurableError(what, 'Make the change with assign().');
+      this.warnOnce(host, what, 'Sort or reverse a copy of the array.');
     };
     const store = (): StoredAction | null => {
       if (name === undefined) return null;
@@ -205,15 +201,6 @@ export class ActionNames {
     return { self, transition, kind: 'other', run, store };
   }
 
-  /** Warns that code has mutated a context. `who` names that code in the message. */
-  warnOfChange(host: EffectHost, who: string): void {
-    this.warnOnce(
-      host,
-      `${who} changes the context in place, so what is stored may differ from what the machine has`,
-      'Return new objects from assign(), and change the context nowhere else.',
-    );
-  }
-
   /**
    * Warns about an action without a name, such as a function created inside another action. Another
    * process could not find it to run it after a crash.
@@ -226,7 +213,9 @@ export class ActionNames {
     );
   }
 
-  #warnOfPromise(host: EffectHost, label: string): void {
+  #watchPromise(host: EffectHost, label: string, promise: Promise<unknown>): void {
+    host.attempts.nodeStop?.awaitAction(promise);
+    promise.catch((error) => host.warn(new ActionRejectedError(label, error)));
     this.warnOnce(
       host,
       `The action ${label} returns a promise that nothing awaits, so its work is lost if it fails or the process ends`,
@@ -247,35 +236,7 @@ function labelOf(exec: Exec, name: string | undefined): string {
   return `\`${String(exec).replace(/\s+/g, ' ').slice(0, SHOWN_CHARS).toWellFormed()}\``;
 }
 
-interface Child {
-  /**
-   * The segment that this child adds to the names of its actions, such as `/worker` in
-   * `orders/worker:notify`.
-   */
-  readonly step: string;
-  readonly isGetter: boolean;
-  read(): AnyActorLogic;
-}
-
-/**
- * Lists the actor logic that a machine can start: the entries of its `setup({ actors })`, and the
- * logic that its states invoke inline.
- */
-export function childrenOf(machine: AnyStateMachine): readonly Child[] {
-  const { root, implementations } = coreOf(machine);
-  const { actors } = implementations;
-  const named = Object.keys(actors).map((src) => ({
-    step: `/${src}`,
-    isGetter: Object.getOwnPropertyDescriptor(actors, src)?.get !== undefined,
-    read: () => logicIn(Reflect.get(actors, src)),
-  }));
-  const inline = statesOf(root).flatMap(([path, state]) =>
-    invokedBy(state)
-      .filter((src) => typeof src !== 'string')
-      .map((logic) => ({ step: `${path}/invoke`, isGetter: false, read: () => logic })),
-  );
-  return [...named, ...inline];
-}
+export { childrenOf };
 
 /** An action from `setup({ actions })`, or one that is written inline in a state. */
 type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAction;

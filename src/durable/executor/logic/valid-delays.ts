@@ -2,12 +2,8 @@
 import { InvalidArgumentError } from '../../../errors/actors.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
+import { isValidDelay } from '../../../xstate/actions.ts';
 import { afterIn, isAfter } from '../../../xstate/ids.ts';
-
-/** Negative and infinite delays are valid: a deadline may have passed, or may not exist. */
-export function isValidDelay(delay: unknown): delay is number {
-  return typeof delay === 'number' && !Number.isNaN(delay);
-}
 
 /**
  * Checks the resolved parameters of a `raise` or `sendTo`. XState implements `after` as a `raise`.
@@ -19,11 +15,7 @@ export function checkDelay(params: unknown, machine: string, names: () => readon
   const { delay, id, event } = fieldsOf(params);
   if (isValidDelay(delay)) return;
   if (typeof id === 'string' && isAfter(id)) {
-    const known = names();
-    const name = afterIn(id, known).delay;
-    const subject = `the delay '${name}' of '${machine}'`;
-    if (known.includes(name)) throw invalidDelay(subject, delay);
-    throw new InvalidArgumentError(`${subject} is not in setup({ delays })`, 'delay');
+    throw invalidDelay(`the delay '${afterIn(id, names()).delay}' of '${machine}'`, delay);
   }
   if (delay === undefined || delay === null) return;
   throw invalidDelay(`the delay of ${preview(fieldsOf(event).type)} in '${machine}'`, delay);

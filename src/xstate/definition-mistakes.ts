@@ -1,21 +1,25 @@
-/**
- * Finds the mistakes in a machine's definition that XState and the compiler accept. A node warns of
- * them when it serves the kind, and `check` reports them. `defineKind` does not throw for them,
- * because programs that contain one must keep starting.
- */
+/** Finds the mistakes in a machine's definition that XState and the compiler accept. */
 
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { NotDurableError } from '../../../errors/machines.ts';
-import { preview } from '../../../errors.ts';
-import { fieldsOf } from '../../../fields.ts';
-import { argumentsOf, delayNameOf, isAssign, operandsOf } from '../../../xstate/actions.ts';
-import { coreOf, isMachine, type StateNode, statesOf } from '../../../xstate/machines.ts';
-import { actionsOf } from '../../unnamed-matching/inline-actions.ts';
-import { childrenOf } from './action-names.ts';
-import { isValidDelay } from './valid-delays.ts';
+import { InvalidArgumentError } from '../errors/actors.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { argumentsOf, delayNameOf, isAssign, isValidDelay, operandsOf } from './actions.ts';
+import {
+  actionsOf,
+  childrenOf,
+  coreOf,
+  isMachine,
+  logicAt,
+  otherReleaseOf,
+  type StateNode,
+  statesOf,
+} from './machines.ts';
+
+/** The registered symbol with which `durable/`, a higher layer, marks the logic of `runEntity`. */
+const RUN_ENTITY = Symbol.for('chartmesh.runEntity');
 
 export interface Mistake {
-  readonly reason: 'invalid_delay' | 'duplicate_id' | 'async_function';
   /**
    * The name of the faulty delay, guard or action, or the duplicate id. For an inline function, it
    * is the name of the state that contains it.
@@ -23,7 +27,7 @@ export interface Mistake {
   readonly name: string;
   readonly text: string;
   readonly remedy: string;
-  /** True for an async function that may be harmless. `check` then warns instead of failing. */
+  /** True for an async function that may be harmless. Only `check` reports it, as a warning. */
   readonly isWarning?: boolean;
 }
 
@@ -33,23 +37,41 @@ export function mistakesOf(
   name: string,
   seen = new Set<AnyActorLogic>(),
 ): readonly Mistake[] {
-  if (!isMachine(logic) || seen.has(logic)) return [];
+  // Other checks refuse a child that is missing, or is from another release of XState.
+  if (!logic || !isMachine(logic) || otherReleaseOf(logic) || seen.has(logic)) return [];
   seen.add(logic);
   // Skip getters, which may return a new machine on every read, so that the recursion ends.
   const children = childrenOf(logic).filter(({ isGetter }) => !isGetter);
   return [
     ...invalidDelaysIn(coreOf(logic), name),
     ...duplicateIdsIn(coreOf(logic), name),
+    ...finalInvokesIn(coreOf(logic), name),
     ...asyncGuardsIn(coreOf(logic), name),
     ...asyncActionsIn(coreOf(logic), name),
     ...children.flatMap(({ step, read }) => mistakesOf(read(), name + step, seen)),
   ];
 }
 
-export function mistakeWarningsOf(logic: AnyActorLogic, name: string): readonly NotDurableError[] {
-  return mistakesOf(logic, name).map(
-    ({ text, remedy }) => new NotDurableError(`The ${text}`, `To fix it, ${remedy}.`),
-  );
+/** @throws InvalidArgumentError if the logic or one of its child machines has a mistake */
+export function checkDefinition(logic: AnyActorLogic, name: string): void {
+  const texts = mistakesOf(logic, name)
+    .filter(({ isWarning }) => !isWarning)
+    .map(({ text, remedy }) => `the ${text}: ${remedy}`);
+  if (texts.length > 0) throw new InvalidArgumentError(texts.join('; '), 'machine');
+}
+
+/** A `runEntity` with `cancel: null` is no mistake there, because its entity is still created. */
+function finalInvokesIn(core: AnyStateMachine, machine: string): Mistake[] {
+  const isDetached = (src: unknown) =>
+    fieldsOf(Reflect.get(logicAt(core, String(src)) ?? {}, RUN_ENTITY)).cancel === null;
+  const states = core.root.type === 'compound' ? Object.values<StateNode>(core.root.states) : [];
+  return states
+    .filter(({ type, invoke }) => type === 'final' && !invoke.every(({ src }) => isDetached(src)))
+    .map(({ key }) => ({
+      name: `${machine}.${key}`,
+      text: `final state '${machine}.${key}' has an invoke, which would never run`,
+      remedy: 'invoke it in a state before the final one',
+    }));
 }
 
 function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: string): Mistake[] {
@@ -57,7 +79,7 @@ function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: st
   // The entry actions of a state include a `raise` for each `after`.
   const uses = [
     ...statesOf(root).flatMap(([path, state]) =>
-      actionsOf(state).map(([action]) => ({ action, place: `state '${machine}${path}'` })),
+      actionsOf(state).map((action) => ({ action, place: `state '${machine}${path}'` })),
     ),
     ...Object.entries(actions).map(([key, action]) => ({
       action,
@@ -75,14 +97,11 @@ function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: st
       ? 'make it a number of milliseconds, or a function that returns one'
       : 'correct the name, or add the delay';
     const text = `${place} uses the delay '${name}', which ${fault}`;
-    return { reason: 'invalid_delay', name, text, remedy } as const;
+    return { name, text, remedy };
   });
 }
 
-const ASYNC = {
-  reason: 'async_function',
-  remedy: 'remove `async`, and get the value from a step or from the event',
-} as const;
+const REMOVE_ASYNC = 'remove `async`, and get the value from a step or from the event';
 
 const isAsync = (value: unknown) =>
   Object.prototype.toString.call(value) === '[object AsyncFunction]';
@@ -126,7 +145,7 @@ function asyncGuardsIn({ root, implementations }: AnyStateMachine, machine: stri
     .filter(({ guards }) => guards.flatMap(withOperands).some(isAsync))
     .map(({ name, place, isWarning }) => {
       return {
-        ...ASYNC,
+        remedy: REMOVE_ASYNC,
         name,
         isWarning,
         text: `${place} is async, and its promise always counts as true`,
@@ -136,7 +155,7 @@ function asyncGuardsIn({ root, implementations }: AnyStateMachine, machine: stri
 
 function asyncActionsIn({ root, implementations }: AnyStateMachine, machine: string): Mistake[] {
   const inline = statesOf(root).flatMap(([path, state]) =>
-    actionsOf(state).map(([action]) => {
+    actionsOf(state).map((action) => {
       return {
         name: machine + path,
         place: `action in state '${machine}${path}'`,
@@ -153,13 +172,13 @@ function asyncActionsIn({ root, implementations }: AnyStateMachine, machine: str
     .filter(({ action }) => argumentsOf(action).some(isAsync))
     .map(({ name, place, action, isUsed }) => {
       const text = `${place} has an async callback, which XState does not await`;
-      return { ...ASYNC, name, text, isWarning: !(isUsed && isAssign(action)) };
+      return { remedy: REMOVE_ASYNC, name, text, isWarning: !(isUsed && isAssign(action)) };
     });
 }
 
 /**
  * Finds invocations that have the same id and can be active together. XState runs both, but lists
- * only one among the children, so the stored record would lose the other.
+ * only one among the children, so a write or a move would lose the other.
  */
 function duplicateIdsIn({ root }: AnyStateMachine, machine: string): Mistake[] {
   const invokes = statesOf(root).flatMap(([path, state]) =>
@@ -174,8 +193,8 @@ function duplicateIdsIn({ root }: AnyStateMachine, machine: string): Mistake[] {
       other.state === state
         ? `state '${machine}${path}' has two invokes`
         : `states '${machine}${other.path}' and '${machine}${path}' can be active together, and each has an invoke`;
-    const text = `${states} with the id '${id}', of which an entity stores only one`;
-    return { reason: 'duplicate_id', name: id, text, remedy: 'give each its own id' } as const;
+    const text = `${states} with the id '${id}', of which XState lists only one`;
+    return { name: id, text, remedy: 'give each its own id' };
   });
 }
 

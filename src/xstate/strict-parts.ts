@@ -1,0 +1,185 @@
+/**
+ * Makes a machine's guards and actions strict while chartmesh computes one of its transitions. A
+ * promise from a guard, an `assign` or an `enqueueActions` then throws, and so does an unknown
+ * delay. The literals of an `assign` are copied, so that no two actors share them.
+ *
+ * XState offers no hook for this, and a copy of the machine would miss the application's wrappers,
+ * which call the original. So the inline guards and actions of the machine's state nodes are
+ * replaced once, by stand-ins that behave like the originals in any other actor. The application's
+ * own config, `setup` and functions are never changed.
+ */
+import { types } from 'node:util';
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { delayNameOf, isAssign } from './actions.ts';
+import { copyOf } from './initial-context.ts';
+import { guardsIn } from './logic.ts';
+import { edgesOf, statesOf } from './machines.ts';
+
+type Callback = (args: never, params: unknown) => unknown;
+type Check = (guard: unknown) => boolean;
+
+/** XState takes the arguments of its own action from `fields`, which is normally the action. */
+type Resolve = (
+  scope: unknown,
+  snapshot: AnyMachineSnapshot,
+  args: unknown,
+  params: unknown,
+  fields: object,
+  extra: unknown,
+) => readonly [snapshot: unknown, params: unknown, enqueued?: readonly unknown[] | undefined];
+
+interface BuiltIn {
+  readonly resolve: Resolve;
+  readonly assignment?: unknown;
+  readonly collect: (args: { readonly check: Check }, params: unknown) => unknown;
+}
+
+export class StrictParts {
+  readonly #implementations: AnyStateMachine['implementations'];
+  readonly #named: Pick<AnyStateMachine['implementations'], 'guards' | 'actions'>;
+  #isStrict = false;
+
+  /** `machine` must not be a wrapper (see `coreOf`). */
+  constructor(machine: AnyStateMachine) {
+    const { implementations } = machine;
+    this.#implementations = implementations;
+    this.#named = {
+      guards: converted(implementations.guards, (each, name) => this.#guard(each, `'${name}'`)),
+      actions: converted(implementations.actions, (each, name) => this.#action(each, `'${name}'`)),
+    };
+    for (const [, state] of statesOf(machine.root)) {
+      const place = `in state '${state.id}'`;
+      const strict = <T>(actions: readonly T[]) => actions.map((each) => this.#action(each, place));
+      state.entry = strict(state.entry);
+      state.exit = strict(state.exit);
+      for (const edge of edgesOf(state)) {
+        edge.actions = strict(edge.actions);
+        if (edge.guard) edge.guard = this.#guard(edge.guard, place);
+      }
+    }
+  }
+
+  /** Runs `compute`, which must be synchronous. */
+  during<T>(compute: () => T): T {
+    // A machine that spawns itself computes the child's first transition within its own.
+    if (this.#isStrict) return compute();
+    const implementations = this.#implementations;
+    const { guards, actions } = implementations;
+    implementations.guards = this.#named.guards;
+    implementations.actions = this.#named.actions;
+    this.#isStrict = true;
+    try {
+      return compute();
+    } finally {
+      this.#isStrict = false;
+      implementations.guards = guards;
+      implementations.actions = actions;
+    }
+  }
+
+  #guard<T>(guard: T, place: string): T {
+    if (!isCallback(guard)) return guard;
+    if (!('check' in guard)) return standIn(guard, this.#callback(guard, `The guard ${place}`));
+    const guards = guardsIn(guard)?.map((operand) => this.#guard(operand, place));
+    return guards ? Object.assign(standIn(guard), { guards }) : guard;
+  }
+
+  #action<T>(action: T, place: string): T {
+    const resolve = this.#resolveOf(action, place, true);
+    return resolve && isCallback(action) ? Object.assign(standIn(action), { resolve }) : action;
+  }
+
+  /** Null for an action that needs no check. `isDeclared` is false for an enqueued action. */
+  #resolveOf(action: unknown, place: string, isDeclared: boolean): Resolve | null {
+    if (!isBuiltIn(action)) return null;
+    const fields = isAssign(action)
+      ? { assignment: this.#assignment(action.assignment, `The assign ${place}`, isDeclared) }
+      : { collect: this.#collect(action.collect, place) };
+    return (scope, snapshot, args, params, _, extra) => {
+      if (!this.#isStrict) return action.resolve(scope, snapshot, args, params, action, extra);
+      const result = action.resolve(scope, snapshot, args, params, fields, extra);
+      const enqueued = result[2]?.map((each) => this.#enqueued(each, place));
+      return enqueued ? [result[0], result[1], enqueued] : result;
+    };
+  }
+
+  /** The values of an enqueued `assign` are not copied, since they may come from the event. */
+  #assignment(assignment: unknown, who: string, isDeclared: boolean): unknown {
+    if (isCallback(assignment)) return this.#callback(assignment, who);
+    const fields = { ...fieldsOf(assignment) };
+    for (const [name, value] of Object.entries(fields)) {
+      if (isCallback(value)) fields[name] = this.#callback(value, who);
+      else if (isDeclared && !Object.is(copyOf(value), value)) fields[name] = () => copyOf(value);
+    }
+    return fields;
+  }
+
+  #collect(collect: BuiltIn['collect'], place: string): BuiltIn['collect'] {
+    const who = `The enqueueActions ${place}`;
+    return (args, params) => {
+      const check: Check = (guard) => args.check(this.#guard(guard, place));
+      return synchronous(collect({ ...args, check }, params), who);
+    };
+  }
+
+  #enqueued(action: unknown, place: string): unknown {
+    const delay = delayNameOf(action);
+    if (delay !== null && !Object.hasOwn(this.#implementations.delays, delay)) {
+      throw new TypeError(
+        `The enqueueActions ${place} uses the delay ${preview(delay)}, which is not in setup({ delays }). Correct the name, or add the delay.`,
+      );
+    }
+    const resolve = this.#resolveOf(action, place, false);
+    // XState reads only `resolve` of these two actions, and never calls them.
+    return resolve ? Object.assign(() => {}, { resolve }) : action;
+  }
+
+  #callback(callback: Callback, who: string): Callback {
+    return (args, params) =>
+      this.#isStrict ? synchronous(callback(args, params), who) : callback(args, params);
+  }
+}
+
+function synchronous(result: unknown, who: string): unknown {
+  if (typeof result !== 'object' || typeof fieldsOf(result).then !== 'function') return result;
+  // Nothing awaits this promise, so its rejection would end the process.
+  if (types.isPromise(result)) result.catch(() => {});
+  throw new TypeError(
+    `${who} returns a promise, which XState does not await. Get the value from a step or from the event.`,
+  );
+}
+
+/** A function with the name and the properties of `original`, which charts and inspectors read. */
+function standIn<T extends Callback>(
+  original: T,
+  call: Callback = (args, params) => original(args, params),
+): T {
+  Object.defineProperty(call, 'name', { value: original.name });
+  return Object.assign(call, original);
+}
+
+/** A view of the guards or actions of `setup`, which follows later changes such as a mock. */
+function converted<T extends object>(all: T, convert: (part: unknown, name: string) => unknown): T {
+  const view: T = Object.create(all);
+  for (const name of Object.keys(all)) {
+    let last: { readonly part: unknown; readonly strict: unknown } | undefined;
+    const get = () => {
+      const part = fieldsOf(all)[name];
+      if (last === undefined || last.part !== part) last = { part, strict: convert(part, name) };
+      return last.strict;
+    };
+    Object.defineProperty(view, name, { get, enumerable: true });
+  }
+  return view;
+}
+
+function isCallback(value: unknown): value is Callback {
+  return typeof value === 'function';
+}
+
+function isBuiltIn(action: unknown): action is BuiltIn {
+  const isEnqueue = fieldsOf(action).type === 'xstate.enqueueActions';
+  return isCallback(action) && 'resolve' in action && (isEnqueue || isAssign(action));
+}

@@ -1,0 +1,243 @@
+/** The rules for machines hold in each of the five hosts, and in their child machines. */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  type AnyEventObject,
+  type AnyStateMachine,
+  and,
+  assign,
+  createActor,
+  createMachine,
+  enqueueActions,
+  forwardTo,
+  not,
+  raise,
+} from 'xstate';
+import { defineKind, entities } from '../../src/durable/index.ts';
+import { reply, withDeferred } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
+import { actorHandler, Client, meshTransport, message, Node } from '../../src/sharding/index.ts';
+import { createSimulation } from '../../src/testing/index.ts';
+
+type Sim = ReturnType<typeof createSimulation>;
+type Ask = (key: string, event: AnyEventObject) => Promise<unknown>;
+type Host = (node: ReturnType<Sim['node']>, machine: AnyStateMachine) => Promise<Ask>;
+
+const keyed =
+  (handOver: boolean): Host =>
+  async ({ cluster, clock }, machine) => {
+    const transport = meshTransport(cluster);
+    const handler = actorHandler(() => machine, {
+      clock,
+      cacheSize: 10,
+      idleMs: 1_000,
+      handOver,
+      onError() {},
+    });
+    const node = new Node({ transport, numShards: 4, handler });
+    node.run().catch(() => {});
+    await node.started;
+    const client = new Client({ transport, numShards: 4 });
+    return (key, { type, ...rest }) => client.key(key).request(message(type), rest);
+  };
+
+const singleton =
+  (handOver: boolean): Host =>
+  async ({ cluster: { actors } }, machine) =>
+  async (key, event) => {
+    actors.behaviors.register(key, machine);
+    return (await actors.singleton(key, { handOver })).ask(event);
+  };
+
+const entity: Host = async ({ cluster }, machine) => {
+  const all = entities(cluster, defineKind({ name: 'things', machine, input: () => undefined }));
+  await all.started;
+  return (key, event) => all.get(key).ask(event);
+};
+
+const room: Host = async ({ cluster }, machine) => {
+  const all = rooms(cluster, { name: 'things', machine });
+  return async (key, event) => (await all.create(key)).ask(event);
+};
+
+const spawned: Host = async ({ cluster: { actors } }, machine) => {
+  actors.behaviors.register('thing', machine);
+  return async (_, event) => (await actors.spawn('thing')).ask(event);
+};
+
+const HOSTS = Object.entries<Host>({
+  'an entity': entity,
+  'a room': room,
+  'a keyed actor': keyed(false),
+  'a keyed actor with handOver': keyed(true),
+  'a singleton': singleton(false),
+  'a singleton with handOver': singleton(true),
+  'a spawned actor': spawned,
+});
+
+const machineOf = (config: object, provided: object = {}): AnyStateMachine =>
+  createMachine({ id: 'thing', context: {}, ...config }, provided);
+
+const PLACES = Object.entries<(machine: AnyStateMachine) => AnyStateMachine>({
+  'its machine': (machine) => machine,
+  'a child machine': (child) =>
+    machineOf(
+      { invoke: { id: 'child', src: 'child' }, on: { go: { actions: forwardTo('child') } } },
+      { actors: { child } },
+    ),
+});
+
+async function simulation(nodes = 1): Promise<Sim> {
+  const sim = createSimulation({ seed: 1, nodes });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.waitForConvergence();
+  return sim;
+}
+
+const promised = () => Promise.reject(new Error('the lookup has failed')) as never;
+const late = (delay: string) => raise({ type: 'late' }, { delay } as never);
+const enqueued = (action: unknown) => enqueueActions(({ enqueue }) => enqueue(action as never));
+const PROVIDED = {
+  guards: { promised },
+  actions: { promised: assign(promised), misspelt: enqueued(late('trail')) },
+  delays: { trial: 60_000 },
+};
+const INLINE_GUARD = "The guard in state 'thing' returns a promise";
+const ASSIGN = "The assign in state 'thing' returns a promise";
+const DELAY = 'uses the delay "trail", which is not in setup({ delays })';
+
+const RUNTIME_MISTAKES: readonly (readonly [object, string])[] = [
+  [{ guard: promised }, INLINE_GUARD],
+  [{ guard: not(and([promised])) }, INLINE_GUARD],
+  [{ guard: { type: 'promised', params: 1 } }, "The guard 'promised' returns a promise"],
+  [{ actions: enqueueActions(({ check }) => void check(promised)) }, INLINE_GUARD],
+  [{ actions: assign(promised) }, ASSIGN],
+  [{ actions: assign({ cents: promised }) }, ASSIGN],
+  [{ actions: enqueued(assign(promised)) }, ASSIGN],
+  [{ actions: 'promised' }, "The assign 'promised' returns a promise"],
+  [{ actions: enqueueActions(promised) }, "The enqueueActions in state 'thing' returns a promise"],
+  [{ actions: enqueued(enqueued(late('trail'))) }, DELAY],
+  [{ actions: 'misspelt' }, DELAY],
+];
+
+const add = assign({
+  items: ({ context, event }) => {
+    context.items.push(event.item);
+    return context.items;
+  },
+});
+const cart = (config: object, ...first: unknown[]) =>
+  machineOf({
+    ...config,
+    on: { go: { actions: [...first, add, reply(({ context }) => context.items)] } },
+  });
+
+/** The messages of an error and of its causes. */
+const textOf = (error: unknown): string =>
+  error instanceof Error ? `${error.message} ${textOf(error.cause)}` : '';
+
+describe.each(HOSTS)('in %s', (_, host) => {
+  describe.each(PLACES)('%s', (__, placed) => {
+    /** Sends `go` to an instance for each key, and returns the replies or the texts of the errors. */
+    async function answers(machine: AnyStateMachine, ...keys: string[]): Promise<unknown[]> {
+      const sim = await simulation();
+      const served = host(sim.node('n1'), placed(machine));
+      const all: unknown[] = [];
+      for (const key of keys) {
+        const answer = served.then((ask) => ask(key, { type: 'go', item: key }));
+        all.push(await sim.settle(answer.catch(textOf)));
+      }
+      return all;
+    }
+
+    test('is refused for a mistake in its definition', async () => {
+      const machine = machineOf({ on: { go: { guard: async () => false } } });
+      expect(await answers(machine, 'ann')).toEqual([expect.stringContaining('is async')]);
+    });
+
+    test('fails a transition for a promise or an unknown delay', async () => {
+      for (const [go, text] of RUNTIME_MISTAKES) {
+        const machine = machineOf({ on: { go } }, PROVIDED);
+        expect(await answers(machine, 'ann')).toEqual([expect.stringContaining(text)]);
+      }
+    });
+
+    test('gets its own copy of a constant context and of the literals of an assign', async () => {
+      for (const machine of [
+        cart({ context: { items: [] } }),
+        cart({ entry: assign({ items: [] }) }),
+        cart({}, assign({ items: [] })),
+      ])
+        expect(await answers(machine, 'ann', 'bob')).toEqual([['ann'], ['bob']]);
+    });
+
+    test('keeps the identity of frozen literals, and of what functions and enqueueActions assign', async () => {
+      const [frozen, shared] = [Object.freeze({}), {}];
+      const actions = [
+        assign({ a: frozen, b: () => shared }),
+        enqueueActions(({ enqueue }) => enqueue.assign({ c: shared })),
+        reply(({ context: { a, b, c, d } }) => [
+          a === frozen,
+          ...[b, c, d].map((x) => x === shared),
+        ]),
+      ];
+      const machine = machineOf({ context: () => ({ d: shared }), on: { go: { actions } } });
+      expect(await answers(machine, 'ann')).toEqual([[true, true, true, true]]);
+    });
+  });
+});
+
+test('the rules hold behind a wrapper that calls the original machine, and in a frozen machine', async () => {
+  for (const wrap of [withDeferred, (machine: AnyStateMachine) => Object.freeze(machine)]) {
+    const sim = await simulation();
+    const machine = wrap(machineOf({ on: { go: { guard: 'promised' } } }, PROVIDED));
+    const answer = spawned(sim.node('n1'), machine).then((ask) => ask('a', { type: 'go' }));
+    expect(await sim.settle(answer.catch(textOf))).toContain('returns a promise');
+  }
+});
+
+test("the application's own actor behaves as in XState after chartmesh has run its machine", async () => {
+  const items: unknown[] = [];
+  const passes = () => Promise.resolve(false);
+  const go = { guard: and([passes, 'passes'] as never), actions: assign({ items }) };
+  const machine = machineOf({ on: { go } }, { guards: { passes } });
+  const sim = await simulation();
+  const answer = room(sim.node('n1'), machine).then((ask) => ask('a', { type: 'go' }));
+  expect(await sim.settle(answer.catch(textOf))).toContain('returns a promise');
+  const actor = createActor(machine).start();
+  actor.send({ type: 'go' });
+  expect(actor.getSnapshot().context.items).toBe(items);
+  expect(machine.implementations.guards.passes).toBe(passes);
+});
+
+describe.each([
+  ['an entity', entity],
+  ['a room', room],
+])('if a deploy gives an `always` without a guard to the state of %s', (_, host) => {
+  const order = (review: object) =>
+    machineOf({
+      initial: 'review',
+      states: {
+        review,
+        packing: { on: { ship: { actions: reply(() => 'shipped') } } },
+        over: { type: 'final' },
+      },
+    });
+  const reject = { actions: reply(() => 'rejected') };
+
+  test.each([
+    ['the following state takes the next event', 'packing', 'ship', 'shipped'],
+    ['its own transition takes the next event first', 'packing', 'reject', 'rejected'],
+    ['an event that neither state takes is refused', 'packing', 'other', 'no_transition'],
+    ['the event is refused if the machine ends first', 'over', 'ship', 'no_transition'],
+  ])('%s', async (__, always, type, expected) => {
+    const sim = await simulation(2);
+    const before = await sim.settle(host(sim.node('n1'), order({ on: { reject } })));
+    await sim.settle(before('o', { type: 'reject' }));
+    await sim.advance(1_000);
+    const after = await sim.settle(host(sim.node('n2'), order({ always, on: { reject } })));
+    await sim.advance(5_000);
+    await sim.settle(sim.node('n1').cluster.stop());
+    expect(await sim.settle(after('o', { type }).catch(({ reason }) => reason))).toBe(expected);
+  });
+});

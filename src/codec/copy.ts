@@ -27,6 +27,11 @@ export function copyOfMessage<T>(message: T, maxBytes = DEFAULT_MAX_BYTES): T {
   return copyWith(new Copier(maxBytes, false), message);
 }
 
+/** As `copyOfMessage`, but also returns the message itself if it contains a function. */
+export function copyOfData<T>(message: T): T {
+  return copyWith(new Copier(DEFAULT_MAX_BYTES, false, true), message);
+}
+
 /** As `copyOfMessage`, for options. A signal is shared even if it is a plain object. */
 export function copyOfOptions<T>(options: T, maxBytes?: number): T {
   if (!isPlain(options)) return options;
@@ -58,13 +63,16 @@ class Copier {
   /** Each value takes at least one byte of a message. */
   #bytesLeft: number;
   readonly #copiesErrors: boolean;
+  readonly #refusesFunctions: boolean;
 
-  constructor(maxBytes: number, copiesErrors: boolean) {
+  constructor(maxBytes: number, copiesErrors: boolean, refusesFunctions = false) {
+    this.#refusesFunctions = refusesFunctions;
     this.#bytesLeft = maxBytes;
     this.#copiesErrors = copiesErrors;
   }
 
   copy(value: unknown, depth: number): unknown {
+    if (typeof value === 'function' && this.#refusesFunctions) throw REFUSED;
     if (typeof value !== 'object' || value === null) return value;
     if (depth > FIXED.maxDecodeDepth) throw REFUSED;
     if (Array.isArray(value)) return this.#list(value, depth + 1);
@@ -100,7 +108,7 @@ class Copier {
     for (const name in fields) {
       count += 1;
       const part = fieldAt(fields, name);
-      if (typeof part === 'object' && Object.hasOwn(fields, name))
+      if ((typeof part === 'object' || typeof part === 'function') && Object.hasOwn(fields, name))
         fields[name] = this.copy(part, depth);
     }
     this.#count(count);

@@ -164,10 +164,7 @@ test.each([
 
 test.each([
   [['bench'], 'usage: npm run bench -- <name> [--help]\nnames: agent, '],
-  [
-    ['campaign', '--record'],
-    'usage: npm run campaign -- <name> [--help]\nnames: busy, endurance-asks, ',
-  ],
+  [['campaign', '--record'], 'usage: npm run campaign -- <name> [--help]\nnames: busy, deploys, '],
   [['sim', 'constructor'], 'nothing is known of the name "constructor"\nusage: npm run sim -- '],
   [['sim', '--count', '0'], `not "0"\n${SIM_USAGE}\n`],
   [['sim', 'large', '--cuont'], 'there is no option --cuont\nusage: npm run sim -- large [--seed'],

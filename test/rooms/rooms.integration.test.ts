@@ -50,7 +50,10 @@ describe('the subscriber of a lost room gets `not_found`', () => {
 
   test('when a delay throws, and the warning hides secrets and control characters', async () => {
     const after = { 1000: { actions: assign(() => fail('no\npostgres://u:hunter2@db')) } };
-    const { sim, seen, ask, warnings } = await followed({ machine: counter({ after }) });
+    const { sim, seen, ask, warnings } = await followed({
+      machine: counter({ after }),
+      ifThrows: 'end',
+    });
     await sim.advance(2_000);
     expect([seen, await ask('add')]).toEqual([[0, 'not_found'], 'not_found, no']);
     expect(warnings).toEqual([expect.stringContaining('is lost: its machine threw: no postgres:')]);

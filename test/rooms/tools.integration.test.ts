@@ -54,7 +54,7 @@ test('a handle serves its kind again after a restart of its node', async () => {
 test('`doctor --strict` reports the number of lost rooms, and still exits with 0', async () => {
   const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
   const machine = counter({ after: { 1: { actions: assign(() => fail('no price')) } } });
-  const lots = rooms(cluster, { name: 'lots', machine });
+  const lots = rooms(cluster, { name: 'lots', machine, ifThrows: 'end' });
   for (const key of ['vase', 'bowl']) await lots.create(key, {});
   await expect
     .poll(() => callProgram(['doctor', '--strict', '--seed', id]))

@@ -3,7 +3,7 @@
  * is a class without closures, to make it cheap to allocate: an application may make 100,000 calls
  * in one loop, which blocks the node until the loop ends.
  */
-import { copyOfMessage } from '../../codec/copy.ts';
+import { copyOfData } from '../../codec/copy.ts';
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import type { BurstDeadline } from './burst-deadline.ts';
@@ -52,7 +52,7 @@ export class CreationCall implements BurstCall {
    */
   prepareToWait(): boolean {
     const { event } = this.request;
-    this.request.event = copyOfMessage(event);
+    this.request.event = copyOfData(event);
     return this.request.event !== event;
   }
 

@@ -51,7 +51,12 @@ describe('membership', () => {
     a.child.kill('SIGKILL');
     await b.until(/^down: a@127\.0\.0\.1:\d+ \(connection_closed\)$/m);
     b.child.kill('SIGTERM');
-    for (const program of [b, c]) expect(await outputOf(program)).toMatch(/^started [bc]@/m);
+    expect([await b.exit(), await c.exit(), b.stderr, c.stderr]).toEqual([
+      'SIGTERM',
+      'SIGINT',
+      '',
+      '',
+    ]);
   });
 
   test('a guest lists the nodes, though one of its seeds is down', async () => {

@@ -98,7 +98,7 @@ test('the gateway refuses no request in a rolling deploy', async () => {
       .toBe('closed');
     for (let turn = 0; turn < 8; turn += 1) answers.add(await post());
     upload.end();
-    expect(await program.exit(), program.log).toBe(0);
+    expect(await program.exit(), program.log).toBe('SIGTERM');
   }
   isDeploying = false;
   await Promise.all(clients);

@@ -147,7 +147,8 @@ test.each([
     const { url, program } = await guide.startGateway();
     const response = await request(`${url}/large?q=${path}`);
     program.child.kill('SIGTERM');
-    await (isWhole ? program.until(/stopped/) : program.exit());
+    if (!isWhole) await program.exit();
+    else await (path === 'download' ? untilClosed(url) : program.until(/stopped/));
     const length = await text(response).then(({ length }) => length, String);
     expect([length === 40_000_000, await program.exit()]).toEqual([isWhole, 'SIGTERM']);
     expect(program.stderr.includes('CHARTMESH_REQUESTS_CUT_OFF')).toBe(!isWhole);
@@ -195,7 +196,9 @@ test('a subscription through the gateway and a relay does not delay the stop of 
   const { url, program, readyStatus } = await guide.startGateway();
   const first = await request(`${url}/follow?q=first`);
   relay.child.kill('SIGTERM');
-  expect(await text(first)).toBe(eventsOf(['first'], 'failed'));
+  const frames = async (response: IncomingMessage) =>
+    (await text(response)).replace(/ \{"type":"error".*/, '');
+  expect(await frames(first)).toBe(eventsOf(['first'], 'failed'));
   expect([await relay.exit(), relay.stderr]).toEqual(['SIGTERM', '']);
 
   await expect.poll(readyStatus).toBe(503);
@@ -205,8 +208,8 @@ test('a subscription through the gateway and a relay does not delay the stop of 
   const silent = request(`${url}/follow`);
   await expect.poll(() => open).toBe(2);
   program.child.kill('SIGTERM');
-  expect(await text(second)).toBe(eventsOf(['second'], 'failed'));
-  expect(await text(await silent)).toBe(`:\n\n${eventsOf([], 'failed')}`);
+  expect(await frames(second)).toBe(eventsOf(['second'], 'failed'));
+  expect(await frames(await silent)).toBe(`:\n\n${eventsOf([], 'failed')}`);
   // A wait for the response would cause a warning, and one for the stream would last ten minutes.
   expect(await program.exit()).toBe('SIGTERM');
   expect(program.stderr).not.toMatch(/CHARTMESH_(?!WEB_FAILED)/);

@@ -102,7 +102,6 @@ report({
     unjudged('queued steps that were cancelled', sum('cancelledMails')),
     unjudged('outputs that were taken after their transition had thrown', sum('thrownOutputs')),
     unjudged('outputs that came after a halt, and were taken', sum('lateOutputs')),
-    unjudged('outputs that a retry before the fix has discarded', sum('rejectedOutputs')),
     unjudged('outputs that a fault has lost before they were stored', sum('excusedOutputs')),
     unjudged('steps that a call has ended after its timeout', sum('lateSuccesses')),
     unjudged('reopenings', sum('reopenings')),

@@ -3,6 +3,7 @@ import { edit } from '../../harness/bundle.mjs';
 
 const STEP = 'src/durable/executor/logic/step-logic.ts';
 const HALTING = 'src/durable/entity/halting.ts';
+const RETRY = 'src/durable/entity/commands/retry.ts';
 const REOPEN = 'src/durable/entity/commands/reopen.ts';
 const ENTERING = 'src/durable/executor/reopening/entering.ts';
 const OWN_RECEIPT = 'receipt.print === this.#request.id';
@@ -44,21 +45,9 @@ const MUTANTS = [
     ],
   },
   {
-    name: 'a retry before the fix repeats an atMostOnce step',
-    rule: 'a halt or a retry repeated an atMostOnce call',
-    edits: [
-      edit(STEP, 'take(kept, !rules.atMostOnce)', 'take(kept, true)'),
-      edit(
-        STEP,
-        'if (mustNotRepeat(step)) return',
-        'if (mustNotRepeat(step) && !hostOf(scope).halts.replay) return',
-      ),
-    ],
-  },
-  {
-    name: 'a discarded output is not reported',
-    rule: 'a retry discarded an output silently',
-    edits: [edit('src/durable/entity/runner.ts', 'of discarded)', 'of [])')],
+    name: 'a plain retry discards the kept outputs',
+    rule: 'a successful call was repeated',
+    edits: [edit(RETRY, ': { confirmed };', ": { confirmed, outputs: 'discard' };")],
   },
   {
     name: 'a step with a kept output is not resumed',

@@ -60,16 +60,12 @@ export class ReleasedSuite {
   }
 
   /** Runs the quick tests below these paths. */
-  async run(
-    paths: readonly string[],
-    variables: NodeJS.ProcessEnv = {},
-  ): Promise<{ passed: number; failures: Failure[] }> {
+  async run(paths: readonly string[]): Promise<{ passed: number; failures: Failure[] }> {
     const report = join(this.folder, 'report.json');
     rmSync(report, { force: true });
     const inherited = Object.entries(process.env).filter(([name]) => !/^(VITEST|CI$)/.test(name));
     const env = {
       ...Object.fromEntries(inherited),
-      ...variables,
       NO_COLOR: '1',
       CHARTMESH_REPORT: report,
     };

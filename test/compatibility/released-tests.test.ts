@@ -3,7 +3,7 @@
  * in `upgrade-steps.ts`. Today's tests cannot show that, because they change together with the
  * code. Empty the lists after a release.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LAST_RELEASE } from '../../harness/release.mjs';
@@ -161,6 +161,18 @@ const EXEMPTIONS: Lists = {
   '`retry` always resolves to a boolean': [
     'durable/entities/inbox.test.ts > messages wait for a halted receiver, and run before asks made after its retry',
   ],
+  "Only `outputs: 'discard'` repeats a successful step, and the error of a retry names it": [
+    'durable/entities/bugs-and-features.test.ts > `retry` runs a step again if its output made the state unstorable',
+    ...[
+      'if onDone throws again on the stored output',
+      'an `atMostOnce` step is not called again while onDone throws',
+      'the stored output of a step is still used if a `retry` has failed',
+      'a repair of {"cents":80}',
+      'after a version change',
+      '`repair` calls a step again',
+    ].map((name) => `durable/entities/kept-outputs.test.ts > ${name}`),
+    'cli/operate/kept-output-notes.test.ts',
+  ],
   'Only the form without `defineKind` had snapshots without `revision`': [
     'cli/call/secrets.test.ts > `watch` with the flags',
     'durable/entities/live.test.ts > an ask with the option `expect` is also refused by a finished entity that does not use `defineKind`',
@@ -186,13 +198,6 @@ const EXEMPTIONS: Lists = {
   ],
 };
 
-/**
- * Files that assume that a millisecond passes between two reads of the clock. On a fast host they
- * fail at random, also on their own release. So they run separately, with a clock that advances at
- * every read.
- */
-const NEED_TICKS = ['test/cli/operate/kept-output-notes.test.ts'];
-
 describeLastRelease('the tests of release', () => {
   function open(): ReleasedSuite {
     const suite = new ReleasedSuite(LAST_RELEASE, ALIASES);
@@ -205,7 +210,6 @@ describeLastRelease('the tests of release', () => {
     { timeout: RUN_LIMIT_MS },
     async (folder, least) => {
       const suite = open();
-      for (const file of NEED_TICKS) rmSync(join(suite.folder, file));
       const prefix = `test/${folder}/`;
       const { passed, failures } = await suite.run([prefix]);
       const listed = Object.values({ ...CHANGED_INTERNALS, ...EXEMPTIONS })
@@ -217,17 +221,6 @@ describeLastRelease('the tests of release', () => {
       const stale = listed.filter((start) => !failures.some(({ id }) => id.startsWith(start)));
       expect(stale, 'these pass, so remove them from their list').toEqual([]);
       expect(passed).toBeGreaterThan(least);
-    },
-  );
-
-  test.each(NEED_TICKS)(
-    'pass on today’s code with a clock that advances at every read, in %s',
-    { timeout: RUN_LIMIT_MS },
-    async (file) => {
-      const NODE_OPTIONS = `--import=${new URL('ticking-clock.mjs', import.meta.url)}`;
-      const { passed, failures } = await open().run([file], { NODE_OPTIONS });
-      expect(failures).toEqual([]);
-      expect(passed).toBeGreaterThan(0);
     },
   );
 

@@ -1,6 +1,5 @@
 // The output of a successful call reaches its machine, even if the entity halts meanwhile. It may
-// be dropped in only two cases: a fault happens before it is stored, or the step is repeatable and
-// its machine throws on the output again during a retry.
+// be dropped only if a fault happens before it is stored.
 import { ROUNDS, SERVICES } from '../checkouts.mjs';
 
 /** Without a fault, an output is stored within this time. */
@@ -18,7 +17,7 @@ export function judgeCheckout(context, calls, { composed, faults }, find) {
   const throws = composed.throws.filter((each) => each.key === key);
   const retries = calls.filter(({ how }) => how === 'retry');
   const isRetrying = (time) => retries.some(({ at, endedAt }) => at <= time && !(endedAt < time));
-  const counts = { thrownOutputs: 0, lateOutputs: 0, rejectedOutputs: 0, excusedOutputs: 0 };
+  const counts = { thrownOutputs: 0, lateOutputs: 0, excusedOutputs: 0 };
   if (log.length !== ROUNDS * SERVICES.length)
     find('stalling', 'a fixed checkout never ended', JSON.stringify(log));
   for (const { name, subject, receipt } of log) {
@@ -35,14 +34,9 @@ export function judgeCheckout(context, calls, { composed, faults }, find) {
         find('loss', 'an attempt was aborted without a retry or a fault', detail);
       if (answeredAt === undefined) continue;
       const own = throws.filter((each) => each.receipt === request.receipt);
-      const rejection = own.findLast((each) => each.at > answeredAt && isRetrying(each.at));
       if (request.receipt === receipt) {
         if (own.length > 0) counts.thrownOutputs += 1;
         if (throws.some((each) => each.at > at && each.at < answeredAt)) counts.lateOutputs += 1;
-      } else if (rejection && !isAtMostOnce) {
-        counts.rejectedOutputs += 1;
-        if (!isReported(request, composed) && !meetsFault(faults, rejection.node, rejection.at))
-          find('loss', 'a retry discarded an output silently', detail);
       } else if (
         own.every((each) => each.at === answeredAt) &&
         meetsFault(faults, node, answeredAt)
@@ -53,12 +47,6 @@ export function judgeCheckout(context, calls, { composed, faults }, find) {
     }
   }
   return counts;
-}
-
-function isReported({ key, attempt }, { troubles }) {
-  return troubles.some(
-    ({ text }) => text.startsWith(`Attempt ${attempt} `) && text.includes(`(${key}) has succeeded`),
-  );
 }
 
 /** Whether the node may have been unable to store what it had in memory at that time. */

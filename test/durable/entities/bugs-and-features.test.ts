@@ -79,7 +79,7 @@ test('`retry` passes the original output of a step to onDone, even if the failed
   expect((await state()).context.first).toBe(1);
 });
 
-test('`retry` runs a step again if its output made the state unstorable', async () => {
+test("only `outputs: 'discard'` runs a step again whose output made the state unstorable", async () => {
   const { command, state } = await created(
     step(async ({ attempt }) => attempt),
     {
@@ -90,7 +90,8 @@ test('`retry` runs a step again if its output made the state unstorable', async 
     },
   );
   expect(await state()).toHaveProperty('halted');
-  await command('retry');
+  expect(await command('retry')).toMatchObject({ reason: 'halted' });
+  await command('retry', { outputs: 'discard' });
   expect((await state()).context.id).toBe(2);
 });
 

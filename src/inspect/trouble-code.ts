@@ -63,6 +63,11 @@ export type TroubleCode =
    */
   | 'INVALID_ARGUMENT'
   /**
+   * The node does not serve a kind, because its context has a new field that stored entities lack.
+   * Add the line with `meta.ifMissing` that the message shows.
+   */
+  | 'INVALID_ENTITY_OPTION'
+  /**
    * An `index` function has thrown, or returned an invalid value. Fix the function, and then call
    * `migrateAll` to store the corrected values.
    */

@@ -34,6 +34,7 @@ export const getNextTransitions = xstate.getNextTransitions;
 export const isMachineSnapshot = xstate.isMachineSnapshot;
 export const log = xstate.log;
 export const matchesState = xstate.matchesState;
+export const not = xstate.not;
 export const raise = xstate.raise;
 export const sendTo = xstate.sendTo;
 export const setup = xstate.setup;

@@ -16,6 +16,7 @@ const invoke = { id: 'ship', src: 'ship', onDone: 'shipped' };
 
 export const kinds = [
   kindOf('misspelt', {}, { context: (old) => ({ to: old.cty }) }),
+  kindOf('invalid', {}, { context: (old) => ({ cents: old.euros * 100 }) }),
   kindOf('stranded', { invoke }),
   kindOf('movable', { invoke, on: { skip: 'shipped' } }),
   defineKind({

@@ -96,6 +96,25 @@ test('a deploy that adds a field to the context of a child machine causes a warn
   expect(warnings).toEqual([expect.stringMatching(/NOT_STARTED.*"bonus" of its child "bank"/)]);
 });
 
+test('`meta.ifMissing` gives a moved room and its child a new field, instead of the initial value', async () => {
+  const kind = (context: object, meta: object) => {
+    const bank = createMachine({ context, meta });
+    const on = {
+      read: read(({ bonus }, self) => [
+        bonus,
+        (self as AnyActorRef).getSnapshot().children.bank.getSnapshot().context,
+      ]),
+    };
+    return {
+      machine: counter({ context, meta, on, entry: spawnChild('bank', { id: 'bank' }) }, { bank }),
+    };
+  };
+  const { create, deploy, ask, warnings } = await site(kind({ chips: 1 }, {}));
+  await create();
+  await deploy(kind({ chips: 2, bonus: 5 }, { ifMissing: { chips: 9, bonus: 0 } }));
+  expect([await ask('read'), warnings]).toEqual([[0, { chips: 1, bonus: 0 }], []]);
+});
+
 test('creating a room that spawns inline logic fails with an error that names the child', async () => {
   const { sim, lots } = await site({
     machine: counter({ entry: spawnChild(player, { id: 'ann' }) }),

@@ -1,5 +1,6 @@
 /** Which rows belong to a kind, and how they are read in pages of a bounded size. */
 import { RETENTION_PREFIX } from '../../durable/store/retention-session.ts';
+import { fieldsRowOf } from '../../durable/versions/gained-fields.ts';
 import { translated } from '../copy/rows.ts';
 import { PAGE_ROWS, rowsInPage, type SourceRow } from '../copy/source.ts';
 import { conditionOf, type Database, orderOf, type Part, type Value } from './database.ts';
@@ -50,6 +51,7 @@ export async function partsIn(database: Database, subject: Subject): Promise<rea
     // The retention of the history, and the retentions that the store remembers for the kind.
     { ...settings, fixed: { cluster, kind: '', key: kind } },
     { ...settings, fixed: { cluster, kind: '/', key: RETENTION_PREFIX + kind } },
+    { ...settings, fixed: { cluster, kind: '/', key: RETENTION_PREFIX + fieldsRowOf(kind) } },
   ];
 }
 

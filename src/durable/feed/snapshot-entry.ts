@@ -3,7 +3,7 @@ import type { EntityHost } from '../entity/host/entity-host.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import { withActors } from '../executor/logic/placeholders.ts';
 import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
-import { reconcileRecord } from '../executor/migration/reconcile.ts';
+import { reconcileToRead } from '../executor/migration/reconcile.ts';
 import { openFacts } from '../executor/transition-facts.ts';
 import { stateOf } from '../executor/transition-log.ts';
 import { writeContext, writeEntry } from '../record/transition-entry.ts';
@@ -23,7 +23,7 @@ export function snapshotEntry(
 ): Uint8Array {
   const { record, version, since, lastTransition } = envelopes.read(body);
   const stored = form.read(record);
-  const migrated = version === kind.version ? null : reconcileRecord(stored, version, kind);
+  const migrated = reconcileToRead(stored, version, kind);
   const incompatibilities = migrated?.incompatibilities.filter(halts) ?? [];
   if (incompatibilities.length > 0) throw unreadable(null, incompatibilities);
   const { root } = migrated?.record ?? stored;

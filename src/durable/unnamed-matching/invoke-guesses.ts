@@ -4,10 +4,10 @@
  * stored, but the child's input is, and it often matches only one `invoke`.
  *
  * These heuristics are kept because existing applications rely on them. Do not extend them:
- * applications that need reliable matching should give each `invoke` an id and set
- * `requireNames: true`.
+ * applications that need reliable matching should give each `invoke` an id.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { fieldsOf } from '../../fields.ts';
 import { namesInvoke, type StateNode } from '../../xstate/machines.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 
@@ -56,6 +56,24 @@ export function pairsInOrder<TChild extends Child, TSlot extends Slot>(
   }
   for (const rest of duplicates.filter((each) => !pairs.has(each))) pair(rest, [...free][0]);
   return pairs;
+}
+
+/**
+ * Whether two of the paired `invoke` entries each compute the stored input of the other's child, and
+ * not that of their own. Entries that handle no result can be exchanged without harm.
+ */
+export function areExchanged(
+  pairs: ReadonlyMap<Child, Slot>,
+  state: Pick<StoredActor, 'context'>,
+): boolean {
+  const handles = ({ definition }: Slot) =>
+    ['onDone', 'onError', 'onSnapshot'].some((handler) => fieldsOf(definition)[handler]);
+  if (![...pairs.values()].some(handles)) return false;
+  const fits = (child: Child, slot: Slot) => givesInput(slot.definition, child.snapshot, state);
+  const misplaced = [...pairs].filter(([child, slot]) => fits(child, slot) === false);
+  return misplaced.some(([one, first]) =>
+    misplaced.some(([other, second]) => one !== other && fits(one, second) && fits(other, first)),
+  );
 }
 
 /** A running child, the `invoke` that it was matched to, and the evidence for that match. */

@@ -78,7 +78,7 @@ export function sourceWords(source: string): SourceWords {
  * Splits code into tokens without comments. Each piece of text in a template literal becomes one
  * token, prefixed with a backtick.
  */
-function tokensOf(source: string): readonly string[] {
+export function tokensOf(source: string): readonly string[] {
   const tokens: string[] = [];
   /**
    * A stack with one entry for each open brace. The entry is true if that brace is the `${` of a

@@ -35,6 +35,17 @@ describeSqlite('with a migration that loses values or skips work of stored entit
     });
   });
 
+  test('`migrate` exits with 1, and keeps the record, if a migration computes NaN', async () => {
+    const cli = await commandFor('invalid');
+    expect(await cli('migrate')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining(
+        'halts: 1 would get NaN or an invalid date in `context.cents`',
+      ),
+    });
+    expect((await cli('check')).stdout).toContain('1 read, 1 of other versions');
+  });
+
   test('`check` fails if an entity would wait forever for an invocation that never starts', async () => {
     const cli = await commandFor('stranded');
     expect(await cli('check')).toMatchObject({

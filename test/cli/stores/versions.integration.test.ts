@@ -27,7 +27,7 @@ describeSqlite('with a file of SQLite', () => {
       "    remedy: add to migrate[1]: start: { delays: ['60000'] }",
       '  warning: 2 lack the field `guests`, which the context of a new entity has',
       '    keys: "1", "2"',
-      "    remedy: add to migrate[1]: context: (old) => ({ ...old, 'guests': VALUE })",
+      '    remedy: add meta: { ifMissing: { guests: VALUE } } to the machine',
       'tables, version 1: none is stored for the cluster "default"; check the name of the kind, and --cluster-name',
       '',
     ]);

@@ -151,7 +151,6 @@ interface Change {
 
 const AUDIT = { src: 'audit', onDone: 'audited' };
 const LATER = { after: { nudge: {}, later: 'expired' } };
-const ALL_ACTIVE = 'billing charging mailing nudged open packing paused';
 
 const CHANGES: readonly Change[] = [
   { what: 'nothing', after: {} },
@@ -349,11 +348,6 @@ const CHANGES: readonly Change[] = [
     what: 'an action that has yet to run is renamed',
     after: { mail: 'notify' },
     says: ['unknown_action mail: mailing'],
-  },
-  {
-    what: 'a new field',
-    after: { fields: { currency: 'EUR' } },
-    says: [`missing_field currency: ${ALL_ACTIVE}`],
   },
   {
     what: 'a new field is migrated',

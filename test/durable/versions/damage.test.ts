@@ -105,7 +105,6 @@ describe('a migration of the context', () => {
     ['a typo beside a default', { city: 'Ur' }, (old) => ({ to: old.cty, tax: 0 }), ['context.to']],
     ['an emptied field', { n: 1 }, (old) => ({ n: old.m, tax: 0 }), ['context.n']],
     ['a change in place', { n: 1 }, (old) => Object.assign(old, { n: old.m }), ['context.n']],
-    ['a nested NaN', {}, (old) => ({ items: [{ n: Number(old.m) }] }), ['context.items[].n']],
     ['an optional field', { n: 1 }, (old) => ({ cents: 100, note: old.note }), []],
     [
       'an optional field of items',
@@ -113,9 +112,9 @@ describe('a migration of the context', () => {
       () => ({ l: [{ n: 1 }, { n: undefined }] }),
       [],
     ],
-    ['a stored NaN', { n: Number.NaN }, (old) => old, []],
+    ['a stored NaN under a new name', { n: Number.NaN }, (old) => ({ m: old.n }), []],
   ])(
-    'gets a `lost_value` warning only if it produces undefined or NaN by mistake (case: %s)',
+    'gets a `lost_value` warning only if it produces undefined by mistake (case: %s)',
     async (_, before, context, names) => {
       const report = await checked(before, context);
       expect(linesOf(report)).toEqual(names.map((name) => `lost_value ${name}: a`));
@@ -123,12 +122,93 @@ describe('a migration of the context', () => {
     },
   );
 
+  test.each<[string, Old, (old: Old) => unknown]>([
+    ['context.items[].n', {}, (old) => ({ items: [{ n: Number(old.m) }] })],
+    ['context.at', { n: Number.NaN }, (old) => ({ ...old, at: new Date(`${old.m}`) })],
+    ['context.n', { n: 1 }, (old) => Object.assign(old, { n: Number(old.m) })],
+  ])('fails if it adds a NaN or an invalid date in %s', async (name, before, context) => {
+    const report = await checked(before, context);
+    expect([report.ok, linesOf(report)]).toEqual([false, [`threw ${name}: a`]]);
+  });
+
+  test('that computes NaN leaves the record as it is, and a deploy of the correction clears the idle entity', async () => {
+    const inCents = (field: string) =>
+      kindOf('k', chart({}), {
+        1: { context: (old: Old) => ({ cents: Number(old[field]) * 100 }) },
+      });
+    const deploy = await stored(kindOf('k', chart({ context: { euros: 5 } })));
+    await deploy.serve(inCents('euro'));
+    expect(await deploy.sim.settle(deploy.isUnreadable('k', 'a'))).toBe(true);
+    expect(await deploy.migrate(inCents('euro'))).toMatchObject({ ok: false, migrated: 0 });
+    await deploy.serve(inCents('euros'));
+    const { context, halted } = await deploy.state('k', 'a');
+    expect([context, halted]).toEqual([{ cents: 500 }, undefined]);
+  });
+
   test('that removes a field gets a note from `check`', async () => {
     expect(await checked({ n: 1, fax: 2 }, ({ n }) => ({ n }))).toMatchObject({
       warnings: [],
       notes: ['1 will no longer have the field `fax` after the migration'],
     });
   });
+});
+
+test('a migration fails if it puts NaN into the input of a running invocation', async () => {
+  const machine = chart({ invoke: { id: 'ship', src: 'ship', input: { kg: 1 } } });
+  const deploy = await stored(kindOf('k', machine));
+  const inputs = { ship: () => ({ grams: Number.NaN }) };
+  expect(linesOf(await deploy.check(kindOf('k', machine, { 1: { inputs } })))).toEqual([
+    'threw input.grams: a',
+  ]);
+});
+
+test.each([
+  ['are exchanged', ['seller', 'buyer'], true],
+  ['keep their order', ['buyer', 'seller'], false],
+  ['have shifted their inputs', ['seller', 'agent'], false],
+])(
+  'if two invokes without ids %s (%j), the entity is unreadable: %s',
+  async (_, roles, isUnreadable) => {
+    const trades = (order: string[]) => {
+      const invoke = order.map((role) => ({
+        src: 'score',
+        input: ({ context }: { context: Record<string, string> }) => context[role],
+        onDone: { actions: assign({ [role]: null }) },
+      }));
+      return kindOf('k', chart({ context: { buyer: 'ann', seller: 'eve', agent: 'bo' }, invoke }));
+    };
+    const deploy = await stored(trades(['buyer', 'seller']));
+    await deploy.serve(trades(roles));
+    expect(await deploy.sim.settle(deploy.isUnreadable('k', 'a'))).toBe(isUnreadable);
+  },
+);
+
+test('`check` warns of an action that the machine does not define', async () => {
+  const machine = chart({ entry: ['mail', { type: 'notfy' }] }, { actions: { mail: () => {} } });
+  const report = await check(kindOf('k', machine), { store: memoryStore() });
+  expect([report.ok, linesOf(report)]).toEqual([true, ['unknown_action notfy: ']]);
+});
+
+test('`check` notes an `always` whose guard would now pass, and `migrateAll` does not take it', async () => {
+  const votes = (needed: number, migrate?: { 1: object }) => {
+    const always = { guard: 'isEnough', target: 'won' };
+    const config = {
+      context: { votes: 2 },
+      initial: 'open',
+      states: { open: { always }, won: {} },
+    };
+    const isEnough = ({ context }: { context: { votes: number } }) => context.votes >= needed;
+    return kindOf('k', chart(config, { guards: { isEnough } }), migrate);
+  };
+  const deploy = await stored(votes(3));
+  expect((await deploy.check(votes(3))).notes).toBeUndefined();
+  expect(await deploy.check(votes(2))).toMatchObject({
+    ok: true,
+    notes: ['1 in `open` will take an `always` at the next transition, since its guard passes now'],
+  });
+  await deploy.serve(votes(2, { 1: {} }));
+  expect(await deploy.migrate(votes(2, { 1: {} }))).toMatchObject({ migrated: 1 });
+  expect(await deploy.state('k', 'a')).toMatchObject({ value: 'open' });
 });
 
 describe('an index function', () => {

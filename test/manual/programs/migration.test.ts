@@ -88,3 +88,28 @@ test('after the shape of the data changes, the step gets the new shape from a st
   expect(await program.exit(), program.log).toBe(0);
   expect(program.stdout).toBe('input\nevent\ncreation\n');
 });
+
+test('a stored card gets the limit from `ifMissing`, and a new card gets the initial one', async () => {
+  const page = blockOf('docs/entities/changing-a-machine.md', '// card.ts');
+  const old = replaced(page, ', limitCents: 5_000', '').replace(/^ {2}meta: .*\n/m, '');
+  const main = `
+    import { defineKind, entities } from 'chartmesh/durable';
+    import { createSimulation } from 'chartmesh/testing';
+    import { machine as old } from './old.ts';
+    import { machine as next } from './card.ts';
+    let [machine, cards] = [old];
+    const onStart = ({ cluster }) => void (cards = entities(cluster, defineKind({ name: 'cards', machine })));
+    const sim = createSimulation({ nodes: 1, onStart });
+    sim.start();
+    await sim.settle(cards.create('stored'));
+    machine = next;
+    sim.kill('n1');
+    sim.start('n1');
+    await sim.advance(30_000);
+    await sim.settle(cards.create('new'));
+    for (const { key, context } of await sim.settle(cards.list())) console.log(key, context.limitCents);
+    await sim.dispose();`;
+  const program = runFiles({ 'old.ts': old, 'card.ts': page, 'main.ts': main }, 'main.ts');
+  expect(await program.exit(), program.log).toBe(0);
+  expect(program.stdout).toBe('new 5000\nstored 20000\n');
+});

@@ -440,7 +440,7 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
   });
 
   test.for(['move', 'copy'])(
-    '`chartmesh %s` carries over the retention periods that are recorded in the store',
+    '`chartmesh %s` carries over the retention periods and the field names that are recorded in the store',
     async (command) => {
       const [file, to] = [newFile(), await newDatabase()];
       await pay(sqliteStore(file), 5);
@@ -456,8 +456,9 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
       const called =
         command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
       expect(await called).toMatchObject({ code: 0 });
-      expect((await to.session.readRetention(['orders'])).rows).toMatchObject([
+      expect((await to.session.readRetention(['orders', 'orders/fields'])).rows).toMatchObject([
         { body: '{}', historyMs: 9e9 },
+        { body: '{"fields":{"":["cents"]}}' },
       ]);
     },
   );

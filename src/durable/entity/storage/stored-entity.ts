@@ -9,6 +9,7 @@ import { pause } from '../../../support/timers.ts';
 import type { Receipt } from '../../executor/asks.ts';
 import type { Written } from '../../executor/written.ts';
 import { deferredQueueOf } from '../../record/deferred-queue.ts';
+import { AT_ONCE } from '../../record/due-times.ts';
 import type { Envelope } from '../../record/envelope.ts';
 import type { HaltedCall } from '../../record/halted-calls.ts';
 import type { Outgoing } from '../../record/message.ts';
@@ -339,9 +340,12 @@ export class StoredEntity {
       ...(haltTrace && { haltTrace }),
     };
     const body = fields && row.body ? this.#host.envelopes.withFields(row.body, fields) : row.body;
+    // An unreadable entity counts as due, so that each new owner of its shard tries to load it. The
+    // envelope keeps the real time.
+    const due = columns.status === 'unreadable' ? Math.min(row.due ?? AT_ONCE, AT_ONCE) : row.due;
     const rewritten = {
       body,
-      due: isNeverDue ? null : row.due,
+      due: isNeverDue ? null : due,
       columns: { ...row.columns, ...columns },
     };
     await this.#write(rewritten, parts, fields ? null : this.#envelope);

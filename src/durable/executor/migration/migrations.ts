@@ -1,14 +1,22 @@
 /**
  * Applies migrations to the names and values in a stored record, one version at a time. This module
- * never looks at the machine; `reconcile.ts` checks the result against it.
+ * never looks at the machine's chart; `reconcile.ts` checks the result against it.
  */
+import type { AnyActorLogic } from 'xstate';
 import { fieldsOf } from '../../../fields.ts';
 import { withQuotable } from '../../../redaction/quoted-secrets.ts';
 import { isSecretName, secretsIn } from '../../../redaction/redaction.ts';
 import { runContained } from '../../../system/no-context.ts';
+import { missingIn, withMissing } from '../../../xstate/if-missing.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
-import { failedMigration, IncompatibilityError, noMigration } from './incompatibilities.ts';
+import {
+  failedIfMissing,
+  failedMigration,
+  IncompatibilityError,
+  noMigration,
+} from './incompatibilities.ts';
+import { watchInvalidValues } from './lost-values.ts';
 import type { MigrationFunction, Migrations, OldState, UntypedMigration } from './migration.ts';
 
 /** One step of a chain of migrations: it takes one actor from the version `from` to the next. */
@@ -117,6 +125,7 @@ export function migratedState(
 ) {
   let { value, context } = stored;
   let leaves = leavesOf(value);
+  const checkValues = stages.some(convertsContext) ? watchInvalidValues(context, 'context') : null;
   for (const stage of stages) {
     const { from, names, change } = stage;
     observer?.add(context);
@@ -135,7 +144,23 @@ export function migratedState(
     leaves = leavesOf(value);
   }
   observer?.add(context);
+  checkValues?.(context);
   return { value, context, leaves };
+}
+
+/**
+ * Adds the fields of the machine's `meta.ifMissing` that the context lacks.
+ *
+ * @throws IncompatibilityError
+ */
+export function filledContext(machine: AnyActorLogic | null, context: unknown): unknown {
+  if (machine === null || missingIn(machine, context).length === 0) return context;
+  try {
+    return runContained(() => withMissing(machine, context));
+  } catch (cause) {
+    const quoting = withQuotable(cause, secretsIn(context, isSecretName));
+    throw new IncompatibilityError(failedIfMissing(quoting));
+  }
 }
 
 /**
@@ -167,6 +192,8 @@ export function migratedChild(
   const inner: Stage[] = [];
   const present = renamed('actors', name, stages);
   if (present === null) return null;
+  const isConverted = stages.some(({ names }) => names.inputs);
+  const checkValues = isConverted ? watchInvalidValues(stored.input, 'input') : null;
   for (const [index, stage] of stages.entries()) {
     const { from, names } = stage;
     src = own(names.actors, src) ?? src;
@@ -176,6 +203,7 @@ export function migratedChild(
       snapshot = { ...snapshot, input: follower.follow(present, snapshot.input, index) };
     inner.push({ from, names: own(names.children, src) ?? {}, change: null });
   }
+  checkValues?.(snapshot.input);
   return { src, snapshot, stages: inner };
 }
 

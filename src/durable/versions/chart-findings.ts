@@ -1,0 +1,57 @@
+/** Finds the parts of a chart that silently do nothing, now or for stored entities. */
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import { passes } from '../../xstate/guard-result.ts';
+import { activeStatesOf, statesOf } from '../../xstate/machines.ts';
+import type { Incompatibility } from '../executor/migration/incompatibilities.ts';
+import type { StoredActor } from '../record/entity-record.ts';
+import { actionsOf } from '../unnamed-matching/inline-actions.ts';
+import { instancesIn, machinesOf } from './machine-tree.ts';
+import type { Warning } from './report.ts';
+
+/** The actions that a state names and its machine does not define. XState skips them. */
+export function undefinedActionsOf(logic: AnyActorLogic, kind: string): readonly Warning[] {
+  return [...machinesOf(logic)].flatMap(([{ root, implementations }, path]) => {
+    const names = statesOf(root)
+      .flatMap(([, state]) => actionsOf(state))
+      .flatMap(([use]) => (use && typeof use !== 'function' ? `${fieldsOf(use).type ?? use}` : []));
+    return [...new Set(names)]
+      .filter((name) => !implementations.actions[name])
+      .map((name) => ({
+        reason: 'unknown_action' as const,
+        name,
+        count: 0,
+        keys: [],
+        text: `'${kind}${path}' uses the action '${name}', which it does not define, so nothing runs`,
+        remedy: 'correct the name, or add the action to setup({ actions })',
+      }));
+  });
+}
+
+/** The active states with an `always` whose guard passes now. A load does not take it. */
+export function passingAlwaysIn(root: StoredActor, logic: AnyActorLogic): Incompatibility[] {
+  const text = 'will take an `always` at the next transition, since its guard passes now';
+  return [...instancesIn(root, logic)].flatMap(([machine, actor]) =>
+    leavingStatesOf(machine, actor).map((state) => {
+      const reason = 'passing_always';
+      return { reason, name: state, state, ofOne: `it ${text}`, ofMany: text };
+    }),
+  );
+}
+
+function leavingStatesOf(machine: AnyStateMachine, { status, value, context }: StoredActor) {
+  if (status !== 'active' || value === undefined) return [];
+  try {
+    const snapshot = machine.resolveState({ value: value as never, context });
+    const event = { type: 'chartmesh.check' };
+    return activeStatesOf(snapshot)
+      .filter(({ always }) => {
+        const taken = always?.find(({ guard }) => !guard || passes(guard, snapshot, event));
+        return taken?.guard && taken.target;
+      })
+      .map(({ path }) => path.join('.'));
+  } catch {
+    // The guard needs a real event, or something else that only a running entity has.
+    return [];
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Finds the context fields that a deploy adds, and that stored entities would lack. The store
+ * remembers the field names of each machine of a kind, in a row beside the kind's retention.
+ */
+import type { AnyStateMachine } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import type { Clock, Random } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
+import { halts, ifMissingLine } from '../executor/migration/incompatibilities.ts';
+import { reconcileRecord } from '../executor/migration/reconcile.ts';
+import type { EntityStore, ScannedRecord } from '../store/entity-store.ts';
+import { DryRun } from './dry-run.ts';
+import { instancesIn, machinesOf } from './machine-tree.ts';
+import { writtenFieldsOf } from './written-fields.ts';
+
+/** The name under which the operations for retention rows find the row of the field names. */
+export const fieldsRowOf = (kind: string) => `${kind}/fields`;
+
+export interface GainedField {
+  readonly machine: AnyStateMachine;
+  readonly name: string;
+  readonly text: string;
+  readonly remedy: string;
+}
+
+/**
+ * Compares the kind's machines with the `body` of the row. A machine that the row does not know has
+ * gained nothing. `next` is the body with the current names added, or null if none is new.
+ */
+export function compareFields(kind: EntityKind, body: string | null) {
+  const known = namesIn(body);
+  const next = { ...known };
+  const gained: GainedField[] = [];
+  const isBuiltIn = kind.debounces || kind.scheduledVersion !== undefined;
+  for (const [machine, path] of isBuiltIn ? [] : machinesOf(kind.machine.source)) {
+    const written = writtenFieldsOf(machine);
+    if (written === null) continue;
+    next[path] = [...new Set([...(next[path] ?? []), ...written.all])];
+    for (const name of written.needed.filter((each) => known[path]?.includes(each) === false)) {
+      const text = `the context of '${kind.name}${path}' has the new field '${name}', which stored entities lack`;
+      const remedy = `add ${ifMissingLine(name)} to that machine, or set the field in a migration`;
+      gained.push({ machine, name, text, remedy });
+    }
+  }
+  const isSame = JSON.stringify(next) === JSON.stringify(known);
+  return { gained, next: isSame ? null : JSON.stringify({ fields: next }) };
+}
+
+/** A damaged row counts as a missing one. */
+function namesIn(body: string | null): Readonly<Record<string, readonly string[]>> {
+  try {
+    const entries = Object.entries(fieldsOf(JSON.parse(body ?? '{}').fields));
+    return Object.fromEntries(
+      entries.filter((each): each is [string, []] => Array.isArray(each[1])),
+    );
+  } catch {
+    return {};
+  }
+}
+
+export interface FieldScan {
+  readonly store: EntityStore;
+  readonly cluster: string;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/**
+ * Returns those of the `gained` fields that the kind must not be served with, after reading about
+ * `maxEntities` entities at most. There are two such cases:
+ * - An active instance of the machine lacks the field, even after the migrations.
+ * - No instance has the field, and there is an entity to which no migration applies. Nodes with the
+ *   previous code may then create such an instance at any time.
+ */
+export async function unsuppliedOf(
+  kind: EntityKind,
+  gained: readonly GainedField[],
+  scan: FieldScan,
+  maxEntities = Number.POSITIVE_INFINITY,
+): Promise<readonly GainedField[]> {
+  if (gained.length === 0) return [];
+  const dryRun = new DryRun(kind, scan.clock, scan.random);
+  const [lacked, had] = [new Set<GainedField>(), new Set<GainedField>()];
+  let [count, hasSameVersion] = [0, false];
+  for await (const page of pagesOf(kind, scan)) {
+    for (const { body } of page) {
+      hasSameVersion ||= dryRun.versionOf(body) === kind.version;
+      for (const [machine, { status, context }] of instancesOf(body, kind, dryRun)) {
+        for (const field of gained.filter((each) => each.machine === machine)) {
+          if (Object.hasOwn(fieldsOf(context), field.name)) had.add(field);
+          else if (status === 'active') lacked.add(field);
+        }
+      }
+    }
+    count += page.length;
+    if (count >= maxEntities || lacked.size === gained.length) break;
+    // SQLite calls are synchronous, so yield to the event loop between pages.
+    if (scan.store.simulation === undefined) await pause(scan.clock, 0);
+  }
+  return gained.filter((field) => lacked.has(field) || (hasSameVersion && !had.has(field)));
+}
+
+/** The unfinished entities. If there are none, it yields one page of the finished ones. */
+async function* pagesOf(
+  { name }: EntityKind,
+  { store, cluster, clock }: FieldScan,
+): AsyncIterable<readonly ScannedRecord[]> {
+  let isEmpty = true;
+  for await (const page of store.records(cluster, name, clock, true)) {
+    isEmpty &&= page.length === 0;
+    yield page;
+  }
+  if (!isEmpty) return;
+  for await (const page of store.records(cluster, name, clock)) return yield page;
+}
+
+/** An unreadable entity has none, since it does not run. */
+function instancesOf(body: Uint8Array, kind: EntityKind, { envelopes, form }: DryRun) {
+  try {
+    const { record, version } = envelopes.read(body);
+    const migrated = reconcileRecord(form.read(record), version, kind);
+    if (migrated.incompatibilities.some(halts)) return [];
+    return [...instancesIn(migrated.record.root, kind.machine.source)];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * `meta.ifMissing` of a machine says what a stored or moved instance gets for a field that its
+ * context lacks, because an earlier version of the machine has created it.
+ */
+import type { AnyActorLogic } from 'xstate';
+import { fieldsOf } from '../fields.ts';
+import { copyOf } from './initial-context.ts';
+import { coreOf, isMachine } from './machines.ts';
+
+/** The values or functions by field name. False means that the keys of the context are data. */
+export function ifMissingOf(logic: AnyActorLogic): Readonly<Record<string, unknown>> | false {
+  const { ifMissing } = fieldsOf(isMachine(logic) ? coreOf(logic).config.meta : undefined);
+  return ifMissing === false ? false : fieldsOf(ifMissing);
+}
+
+/** The fields of `ifMissing` that the context lacks. A field that is `undefined` is not missing. */
+export function missingIn(logic: AnyActorLogic, context: unknown): readonly string[] {
+  const fields = Object.keys(ifMissingOf(logic) || {});
+  return fields.filter((field) => !Object.hasOwn(fieldsOf(context), field));
+}
+
+/**
+ * Returns a context with the missing fields, or `stored` itself if it lacks none. A function gets
+ * the context with the fields that are listed before its own.
+ *
+ * @throws what such a function throws; an Error if it returns a promise or NaN
+ */
+export function withMissing(logic: AnyActorLogic, stored: unknown): unknown {
+  return missingIn(logic, stored).reduce((context, field) => {
+    const given = fieldsOf(ifMissingOf(logic))[field];
+    const value = typeof given === 'function' ? computed(field, given({ context })) : given;
+    return { ...fieldsOf(context), [field]: value === given ? copyOf(value) : value };
+  }, stored);
+}
+
+function computed(field: string, value: unknown): unknown {
+  const isPromise = value instanceof Promise;
+  // The promise is refused. Catch its rejection, which would otherwise crash the process.
+  if (isPromise) value.catch(() => {});
+  if (!isPromise && !Number.isNaN(value instanceof Date ? value.getTime() : value)) return value;
+  throw new Error(`ifMissing.${field} returns ${isPromise ? 'a promise' : value}`);
+}

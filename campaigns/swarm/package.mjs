@@ -2,7 +2,14 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SINCE_0_7, SINCE_1_0, SINCE_1_1, SINCE_1_2, SINCE_1_3 } from './plan/features.mjs';
+import {
+  SINCE_0_7,
+  SINCE_1_0,
+  SINCE_1_1,
+  SINCE_1_2,
+  SINCE_1_3,
+  SINCE_2_0,
+} from './plan/features.mjs';
 
 const ENTRIES = ['client', 'console', 'web', 'testing', 'durable', 'machine'];
 
@@ -24,6 +31,7 @@ export async function loadPackage(folder) {
     ...(chartmesh.debounced ? [] : SINCE_1_1),
     ...(/^(0|1\.[01])\./.test(version) ? SINCE_1_2 : []),
     ...(/^(0|1\.[012])\./.test(version) ? SINCE_1_3 : []),
+    ...(/^[01]\./.test(version) ? SINCE_2_0 : []),
   ];
   return { ...chartmesh, lacks };
 }

@@ -1,11 +1,16 @@
 // Builds the parts of a kind as a chart. The items of a part are parallel regions.
+import { judgeField } from '../oracles/fields.mjs';
 import { idOf, itemsOf } from '../plan/jobs.mjs';
 import { accept, inputsOf, logicOf } from './parts.mjs';
 
 const OUTCOMES = ['done', 'failed', 'cancelled'];
+/** Marks the jobs of the new release. It is spread, so that nodes do not watch its field. */
+const BORN = { release: 2 };
 
 export function chartOf(site) {
-  const { world, kind } = site;
+  const { world, node, kind } = site;
+  const newField = node.release === 2 && kind.options.newField;
+  const stamps = { value: 'old', function: () => 'old' };
   const { assign, setup } = world.chartmesh.xstate;
   const invoked = kind.parts.filter(({ type }) => ['step', 'child', 'tally'].includes(type));
   const working = kind.parts.map((part, index) => {
@@ -28,12 +33,16 @@ export function chartOf(site) {
     },
   }).createMachine({
     id: 'job',
-    context: ({ input }) => ({ input, notes: [], last: null }),
+    context: newField
+      ? ({ input }) => ({ input, notes: [], last: null, stamp: 'new', ...BORN })
+      : ({ input }) => ({ input, notes: [], last: null }),
+    ...(stamps[newField] && { meta: { ifMissing: { stamp: stamps[newField] } } }),
     initial: kind.parts[0].name,
     states: Object.fromEntries([...working, ...finals]),
     on: { cancel: '.cancelled', note: { actions: 'note' } },
     output: ({ context, event: { output: outcome } }) => {
       const id = idOf(kind.name, context.input);
+      if (newField) judgeField(world, kind, context, `ends on ${node.name}`);
       if (outcome === 'done') world.diary.done.add(id);
       return { outcome, value: id };
     },

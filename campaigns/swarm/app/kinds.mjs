@@ -34,9 +34,10 @@ function definitionOf(site) {
     history,
     index,
     migration,
+    newField,
     ...plain
   } = kind.options;
-  const change = node.release === 2 && migration;
+  const change = node.release === 2 && (newField === 'migration' ? 'field' : migration);
   const renamed = change === 'rename' && !chart && kind.parts.find(({ type }) => type === 'step');
   const renames = renamed ? { [renamed.name]: `${renamed.name}New` } : {};
   const group = ({ context }) => groupOf(world.plan, idOf(kind.name, context.input));
@@ -56,6 +57,7 @@ function definitionOf(site) {
 }
 
 function migrationOf(change) {
+  if (change === 'field') return { context: (old) => ({ stamp: 'old', ...old }) };
   if (change !== 'context') return {};
   return { context: (old) => ({ ...old, input: { ...old.input, isMigrated: true } }) };
 }

@@ -1,6 +1,7 @@
 // After all jobs have ended, the store agrees with what callers, subscribers and feeds were told.
 import { groupBy } from '../lists.mjs';
 import { isAlive, isTouched, REPLACEMENTS } from './excuses.mjs';
+import { judgeField } from './fields.mjs';
 import { judgeNotices } from './notices.mjs';
 import { retentionOf } from './retention.mjs';
 import { judgeRuns } from './runs.mjs';
@@ -11,7 +12,9 @@ const SECOND_ENDINGS = [...REPLACEMENTS, 'retryFailed'];
 export async function judgeRecords(world) {
   const jobs = await world.list({});
   const byName = new Map(jobs.map((job) => [job.name, job]));
-  for (const { kind, name, status, value } of jobs) {
+  for (const { kind, name, status, value, context } of jobs) {
+    if (world.readyWorkers.every(({ release }) => release === 2))
+      judgeField(world, kind, context, `lists ${name}`);
     if (status !== 'done') world.find('work appears after the drain', name);
     else if (retentionOf(kind, value) < Infinity) world.find('retention leaves a job', name);
   }

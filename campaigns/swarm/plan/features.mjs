@@ -36,6 +36,9 @@ export const SINCE_1_2 = ['rerun'];
 /** The feature that plan/retention.mjs adds, and that 1.2.0 lacks. */
 export const SINCE_1_3 = ['forgetSoonerMs'];
 
+/** The feature that plan/fields.mjs adds, and that 1.3.0 lacks. */
+export const SINCE_2_0 = ['newField'];
+
 /** The features that `createDraw` enables. */
 export const DRAWN = [
   ...FATES,
@@ -52,7 +55,14 @@ export const DRAWN = [
   ...['publish', 'setMetadata'],
 ];
 
-export const FEATURES = [...DRAWN, ...SINCE_1_0, ...SINCE_1_1, ...SINCE_1_2, ...SINCE_1_3];
+export const FEATURES = [
+  ...DRAWN,
+  ...SINCE_1_0,
+  ...SINCE_1_1,
+  ...SINCE_1_2,
+  ...SINCE_1_3,
+  ...SINCE_2_0,
+];
 
 /** The features that 0.6.0 lacks. Without `visit`, its options are gone too. */
 export const SINCE_0_7 = [

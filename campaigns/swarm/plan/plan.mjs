@@ -5,6 +5,7 @@ import { withAdditions } from './additions.mjs';
 import { withChanges } from './changes.mjs';
 import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
+import { withNewFields } from './fields.mjs';
 import { drawKind, drawLimit } from './kinds.mjs';
 import { drawOperations } from './operations.mjs';
 import { withSoonerTimes } from './retention.mjs';
@@ -28,7 +29,8 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const further = createDraw(seededRandom(seed).fork('additions'));
   const added = lacks.includes('ifFailed') ? plan : withAdditions(further, plan);
   const changed = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
-  const whole = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
+  const timed = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
+  const whole = withNewFields(createDraw(seededRandom(seed).fork('fields')), timed);
   return without(whole, [...lacks, ...omitted]);
 }
 

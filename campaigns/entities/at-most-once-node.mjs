@@ -31,7 +31,7 @@ function kindWith(stepOptions) {
       unknown: { type: 'final' },
     },
   });
-  return defineKind({ name: 'posts', machine, requireNames: true });
+  return defineKind({ name: 'posts', machine });
 }
 
 runCommands({

@@ -232,7 +232,6 @@ const machine = setup({
 export const chatKind = defineKind({
   name: 'chats',
   machine,
-  requireNames: true,
   input: (chat) => ({ chat }),
   // A stopping node gives its running steps half of this time.
   handOverMs: 2 * LONGEST_ANSWER_MS,

@@ -78,7 +78,7 @@ const order = setup({
   },
 });
 
-const orderKind = defineKind({ name: 'orders', machine: order, requireNames: true });
+const orderKind = defineKind({ name: 'orders', machine: order });
 
 try {
   // The nodes find each other through the store.

@@ -32,11 +32,7 @@ const subscription = setup({
   },
 });
 
-const subscriptionKind = defineKind({
-  name: 'subscriptions',
-  machine: subscription,
-  requireNames: true,
-});
+const subscriptionKind = defineKind({ name: 'subscriptions', machine: subscription });
 
 const sim = createSimulation({
   seed: Number(process.env.SEED ?? 1),

@@ -16,7 +16,7 @@ await Cluster.start({
   stopOnSignals: true,
   ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }),
 });
-const counters = entities(Cluster, defineKind({ name: 'counters', machine, requireNames: true }));
+const counters = entities(Cluster, defineKind({ name: 'counters', machine }));
 
 export const api = web({
   // In place of a login, this believes the header `x-user`. Never do so outside an example.

@@ -21,12 +21,7 @@ const order = setup({
   },
 }).createMachine({ context: { cents: 0 }, on: { pay: { actions: ['add', 'tell'] } } });
 // With `input`, the first payment creates its order.
-const orderKind = defineKind({
-  name: 'orders',
-  machine: order,
-  requireNames: true,
-  input: () => undefined,
-});
+const orderKind = defineKind({ name: 'orders', machine: order, input: () => undefined });
 const orders = entities(Cluster, orderKind);
 
 async function pay({ url, headers }, response) {

@@ -18,7 +18,6 @@ export const OrderEvents = v.variant('type', [
 export const orderKind = defineKind({
   name: 'orders',
   machine: order,
-  requireNames: true,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer },
   sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },
@@ -29,17 +28,11 @@ export const orderKind = defineKind({
 export const shipmentKind = defineKind({
   name: 'shipments',
   machine: shipment,
-  requireNames: true,
   history: { keepMs: KEEP_HISTORY_MS },
   forgetAfterMs: KEEP_HISTORY_MS,
 });
 
-export const showKind = defineKind({ name: 'shows', machine: show, requireNames: true });
+export const showKind = defineKind({ name: 'shows', machine: show });
 
 /** One entity of the whole cluster, which begins by itself. */
-export const reportKind = defineKind({
-  name: 'reports',
-  machine: report,
-  requireNames: true,
-  keepAwake: ['nightly'],
-});
+export const reportKind = defineKind({ name: 'reports', machine: report, keepAwake: ['nightly'] });

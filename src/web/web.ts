@@ -75,7 +75,7 @@ const STREAM_HEADERS = {
  * declare function loginOf(request: Request): Promise<Caller | null>;
  *
  * const machine = createMachine({ initial: 'new', states: { new: {} } });
- * const accountKind = defineKind({ name: 'accounts', machine, requireNames: true });
+ * const accountKind = defineKind({ name: 'accounts', machine });
  *
  * export const api = web({
  *   caller: (request) => loginOf(request),

@@ -36,4 +36,4 @@ const machine = setup({
   output: ({ context }) => context,
 });
 
-export const orderKind = defineKind({ name: 'orders', machine, requireNames: true });
+export const orderKind = defineKind({ name: 'orders', machine });

@@ -9,7 +9,6 @@ export { reportKind, shipmentKind, showKind } from '../kinds.ts';
 export const orderKind = defineKind({
   name: 'orders',
   machine: order,
-  requireNames: true,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer, show: ({ context }) => context.show },
   sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },

@@ -5,7 +5,7 @@
  * tools keep. Another build uses it to find the action, or to report an ambiguous match.
  *
  * This heuristic is kept because existing applications rely on it. Do not extend it: applications
- * that need reliable matching should name their actions and set `requireNames: true`.
+ * that need reliable matching should name their actions.
  */
 import type { ExecutableActionObject } from 'xstate';
 import { answerOf } from '../../actors/refs/reply.ts';

@@ -68,7 +68,7 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
  *   initial: 'running',
  *   states: { running: { after: { 86400000: 'over' } }, over: {} },
  * });
- * const trials = defineKind({ name: 'trials', machine, requireNames: true });
+ * const trials = defineKind({ name: 'trials', machine });
  *
  * const { of, skip, dispose } = await testEntities({ kinds: [trials] });
  * const trial = await of(trials).create('ann');

@@ -31,7 +31,7 @@ import { quickSearch } from './quick/quick-search.ts';
  *   initial: 'open',
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
- * const orders = defineKind({ name: 'orders', machine, requireNames: true });
+ * const orders = defineKind({ name: 'orders', machine });
  *
  * await explore(
  *   {

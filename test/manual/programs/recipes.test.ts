@@ -67,7 +67,7 @@ test.each(Object.entries(RECIPES))(
   (_, blocks) => expectPrints(blocks),
 );
 
-test('each recipe sets `requireNames: true`, and has no type cast except in the `types` of XState', () => {
+test('no recipe has a type cast except in the `types` of XState', () => {
   // Two pages show parts of examples that have their own tests.
   const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent|answers)/.test(page)).flatMap(
     fencesOf,
@@ -75,9 +75,6 @@ test('each recipe sets `requireNames: true`, and has no type cast except in the 
   const programs = blocks.filter(({ language }) => language !== 'text');
   expect(programs).toHaveLength(37);
   for (const { code } of programs) {
-    expect(code.match(/requireNames: true/g)?.length, code).toBe(
-      code.match(/defineKind\(/g)?.length,
-    );
     const statements = code.replace(/^import .*|\/\/ .*|\{\} as /gm, '');
     expect(statements).not.toMatch(/ as |\bany\b|[\w)\]]!(?!=)/);
   }

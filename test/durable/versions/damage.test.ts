@@ -237,26 +237,25 @@ describe('an async function', () => {
   const may = { guards: { may: later } };
   const save = { actions: { save: assign(later) } };
 
-  test.each<[string, object, object, number[]]>([
-    ['an inline guard', { guard: later }, {}, [1, 0]],
-    ['a named guard', { guard: { type: 'may' } }, may, [1, 0]],
-    ['an operand', { guard: 'all' }, { guards: { may: later, all: and([not('may')]) } }, [1, 0]],
-    ['an unused guard', {}, may, [0, 1]],
-    ['a named assign', { actions: 'save' }, save, [1, 0]],
-    ['a property of assign', { actions: assign({ n: later }) }, {}, [1, 0]],
-    ['an unused assign', {}, save, [0, 1]],
-    ['other callbacks', { actions: [enqueueActions(later), raise(later)] }, {}, [0, 2]],
-    ['an ordinary action', { actions: later }, {}, [0, 0]],
-  ])('as %s gives the expected findings and warnings of `check`', async (_, go, parts, counts) => {
-    const { ok, findings, warnings } = await check(kindOf('k', chart({ on: { go } }, parts)), {
-      store: memoryStore(),
-    });
-    expect([findings.length, warnings.length]).toEqual(counts);
-    expect(ok).toBe(counts[0] === 0);
+  test.each<[string, object, object]>([
+    ['an inline guard', { guard: later }, {}],
+    ['a named guard', { guard: { type: 'may' } }, may],
+    ['an operand', { guard: 'all' }, { guards: { may: later, all: and([not('may')]) } }],
+    ['a named assign', { actions: 'save' }, save],
+    ['a property of assign', { actions: assign({ n: later }) }, {}],
+  ])('as %s fails the definition', (_, go, parts) => {
+    expect(() => kindOf('k', chart({ on: { go } }, parts))).toThrow('remove `async`');
   });
 
-  test('does not keep a node from serving the kind', async () => {
-    const { told } = await stored(kindOf('k', chart({ on: { look: { guard: 'may' } } }, may)));
-    expect(told).toEqual([expect.stringContaining("The guard 'may' of 'k' is async")]);
+  test.each<[string, object, object, number]>([
+    ['an unused guard', {}, may, 1],
+    ['an unused assign', {}, save, 1],
+    ['other callbacks', { actions: [enqueueActions(later), raise(later)] }, {}, 2],
+    ['an ordinary action', { actions: later }, {}, 0],
+  ])('as %s gives the expected warnings of `check`', async (_, go, parts, count) => {
+    const { ok, warnings } = await check(kindOf('k', chart({ on: { go } }, parts)), {
+      store: memoryStore(),
+    });
+    expect([ok, warnings.length]).toEqual([true, count]);
   });
 });

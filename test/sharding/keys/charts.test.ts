@@ -211,7 +211,7 @@ test('the inspector of a cluster sees the charts of keys, with their children', 
   }
   const seen = events.filter(({ type }) => type === '@xstate.actor');
   const logics = seen.map(({ actorRef }) => Reflect.get(actorRef, 'logic'));
-  expect(logics.filter((logic) => logic === chart)).toHaveLength(2);
+  expect(logics.filter((logic) => logic.config === chart.config)).toHaveLength(2);
   expect(seen.filter(({ actorRef }) => Reflect.get(actorRef, 'src') === 'work')).toHaveLength(2);
   await handler.close();
 });

@@ -18,7 +18,7 @@ test.each<readonly [string, unknown, unknown]>([
   ['minus zero, which arrives as zero', [-0], [0]],
   ['nothing', { a: undefined, b: null, c: [undefined] }, null],
   ['bytes', Uint8Array.of(0, 255), null],
-  ['a buffer, which arrives as bytes', Buffer.from('ab'), Uint8Array.of(0x61, 0x62)],
+  ['a buffer', Buffer.from('ab'), null],
   ['one thing twice, which arrives twice', [shared, shared], [{ ...shared }, { ...shared }]],
 ])('a message to another process and back preserves this value: %s', async (_, sent, expected) => {
   expect(await (await echo()).ask(sent)).toEqual(expected ?? sent);

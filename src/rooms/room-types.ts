@@ -31,7 +31,8 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * together, of which 16 MB may be binary data. An array item counts as one value, and an object
    * field as two. `snapshot`, `list` and `snapshots$` allow 65,000 values, and `snapshots$` at most
    * `limits.maxMessageBytes`. When a room reaches half of either snapshot limit, the node warns
-   * once with `CHARTMESH_LARGE_STATE`. It measures rooms at intervals, so the warning may come late.
+   * once with `CHARTMESH_LARGE_STATE`. It measures rooms at intervals, so the warning may come
+   * late.
    *
    * If the initial state cannot be moved to another node, creating the room fails as
    * `not_storable`. A room that reaches such a state later keeps running, but is lost in its next

@@ -128,8 +128,8 @@ function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
 async function keptLinesOf(call: Call, { invocations }: RepairPlan): Promise<readonly string[]> {
   const { keptOutputs = [] } = (await viewOf(call)) ?? {};
   return keptOutputs.map(({ id, key }) =>
-    invocations.some((each) => each.key?.value === key)
-      ? `${id} has succeeded, and its kept output will be reused, even if its input changes. To call the step again, add --new-key.`
+    invocations.some((each) => each.key?.value === key && !each.isChanged)
+      ? `${id} has succeeded, and its kept output will be reused.`
       : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`,
   );
 }

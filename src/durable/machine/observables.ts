@@ -22,10 +22,14 @@ export function isObservable(value: unknown): value is Observable<unknown> {
 export function awaitingObservable(
   run: (args: RunArgs) => unknown,
 ): (args: RunArgs) => Promise<unknown> {
-  return (args) =>
-    Promise.resolve(run(args)).then((result) =>
-      isObservable(result) ? lastValueOf(result, args) : result,
+  return (args) => {
+    const result = run(args);
+    // An Observable that is already running may have ended by the next microtask.
+    if (isObservable(result)) return lastValueOf(result, args);
+    return Promise.resolve(result).then((value) =>
+      isObservable(value) ? lastValueOf(value, args) : value,
     );
+  };
 }
 
 /**

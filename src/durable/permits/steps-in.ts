@@ -1,7 +1,6 @@
 /** Finds the steps of a machine and of its child machines. */
 import type { AnyActorLogic } from 'xstate';
-import { isMachine } from '../../xstate/machines.ts';
-import { childrenOf } from '../executor/logic/action-names.ts';
+import { childrenOf, isMachine } from '../../xstate/machines.ts';
 import type { StepRules } from '../machine/attempts.ts';
 import { rulesOf } from '../machine/step.ts';
 

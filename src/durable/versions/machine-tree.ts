@@ -1,7 +1,6 @@
 /** Lists the machines of a kind, and their instances in a stored record. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { coreOf, isMachine, logicAt } from '../../xstate/machines.ts';
-import { childrenOf } from '../executor/logic/action-names.ts';
+import { childrenOf, coreOf, isMachine, logicAt } from '../../xstate/machines.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 
 /** Maps the machine and its child machines to their paths, such as `''` and `/worker`. */

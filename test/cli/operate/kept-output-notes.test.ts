@@ -48,7 +48,7 @@ test.for(['bills/b', 'bills --halted --yes'])(
 test.for([
   ['retry bills --halted', 'A retry uses it without a second call'],
   ['resolve bills/b charge --error no', "This replaces its kept output 'receipt-1'."],
-  ['repair bills/b {"input":{"zip":1}}', 'its kept output will be reused'],
+  ['repair bills/b {"input":{"zip":1}}', 'This repair discards its kept output'],
   ['repair bills/b {} --new-key charge', 'This repair discards its kept output'],
 ] as const)(
   'before it asks for confirmation, `%s` says what may happen to the kept output of a successful step',

@@ -154,13 +154,13 @@ test('the stored output of a step is still used if a `retry` has failed because 
 });
 
 test.for([
-  [[], ['charge 70'], []],
-  [['charge'], ['charge 70', 'charge 80'], [expect.stringContaining('output is discarded')]],
+  [{ note: 'checked' }, ['charge 70'], []],
+  [{ cents: 80 }, ['charge 70', 'charge 80'], [expect.stringContaining('a repair has changed')]],
 ])(
-  "a repair of a successful step's input calls it again only if `newKeys` names it (newKeys: %j)",
-  async ([newKeys, ...expected]) => {
+  "a repair of %j calls a successful step again only if it changes the step's input",
+  async ([changes, ...expected]) => {
     const { site, command, calls } = await halted();
-    await command('repair', { cents: 80 }, { newKeys });
+    await command('repair', changes);
     expect([calls, site.troubles]).toEqual(expected);
   },
 );

@@ -1,5 +1,5 @@
 /** A step that returns an Observable, in an entity and in plain XState. */
-import { defer, EMPTY, finalize, NEVER, of, throwError } from 'rxjs';
+import { connectable, defer, EMPTY, finalize, NEVER, of, throwError } from 'rxjs';
 import { expect, expectTypeOf, test } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
@@ -55,4 +55,13 @@ test('a step that is stopped before its function has returned never subscribes',
     .stop();
   await new Promise(setImmediate);
   expect(requests).toBe(0);
+});
+
+test('a step gets the value of an Observable that is already running', async () => {
+  const emit = step(() => {
+    const sent$ = connectable(defer(async () => 'sent'));
+    sent$.connect();
+    return sent$;
+  });
+  expect(await toPromise(createActor(emit).start())).toBe('sent');
 });

@@ -236,8 +236,6 @@ function labelOf(exec: Exec, name: string | undefined): string {
   return `\`${String(exec).replace(/\s+/g, ' ').slice(0, SHOWN_CHARS).toWellFormed()}\``;
 }
 
-export { childrenOf };
-
 /** An action from `setup({ actions })`, or one that is written inline in a state. */
 type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAction;
 

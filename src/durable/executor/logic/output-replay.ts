@@ -7,6 +7,7 @@ import { isSameCall, type KeptOutput, type StepCall } from '../../record/kept-ou
 
 const CAUSES = {
   version: 'it is from another version of the machine',
+  repaired: 'a repair has changed the input of the step',
   discarded: 'the retry has asked for another call',
   unwanted: 'the machine no longer waits for that call',
 } as const;
@@ -14,7 +15,7 @@ const CAUSES = {
 export interface OfferedOutput {
   readonly kept: KeptOutput;
   /** Why the step must not use this output. Null if it may. */
-  readonly obstacle: 'version' | 'discarded' | null;
+  readonly obstacle: 'version' | 'repaired' | 'discarded' | null;
 }
 
 export class OutputReplay {
@@ -49,7 +50,7 @@ export class OutputReplay {
    */
   store(open: readonly StepCall[]): readonly KeptOutput[] | undefined {
     const stays = ({ kept, obstacle }: OfferedOutput) =>
-      obstacle !== 'discarded' && isAmong(kept, open);
+      obstacle !== 'repaired' && obstacle !== 'discarded' && isAmong(kept, open);
     this.#discarded = this.#offered.filter((each) => !stays(each));
     this.#offered = this.#offered.filter(stays);
     return this.#offered.length > 0 ? this.#offered.map(({ kept }) => kept) : undefined;

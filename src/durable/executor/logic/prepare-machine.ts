@@ -1,11 +1,11 @@
 import type { AnyActorLogic } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
-import { isMachine } from '../../../xstate/machines.ts';
+import { childrenOf, isMachine } from '../../../xstate/machines.ts';
 import { checkDeferrals } from '../../machine/defer.ts';
 import { askedBy } from '../../machine/other-entities.ts';
 import { runBy } from '../../machine/run-entity.ts';
 import { rulesOf } from '../../machine/step.ts';
-import { ActionNames, childrenOf } from './action-names.ts';
+import { ActionNames } from './action-names.ts';
 import { wrapAsk } from './ask-logic.ts';
 import { wrapInvoked } from './invoked-logic.ts';
 import { checkMachine, checkRelease } from './machine-checks.ts';

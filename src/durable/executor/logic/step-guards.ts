@@ -4,11 +4,10 @@ import { adviceFor } from '../../../errors/unknown-name.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { guardsIn, spawnedBy } from '../../../xstate/logic.ts';
-import { coreOf, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
+import { childrenOf, coreOf, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
 import { guardedStepOf } from '../../machine/no-attempt.ts';
 import { rulesOf } from '../../machine/step.ts';
 import { actionsOf } from '../../unnamed-matching/inline-actions.ts';
-import { childrenOf } from './action-names.ts';
 
 /**
  * Describes each such guard of the logic and its child machines. These are warnings, because a

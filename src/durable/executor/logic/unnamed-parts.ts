@@ -6,9 +6,15 @@
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';
-import { coreOf, invokedBy, isMachine, namesInvoke, statesOf } from '../../../xstate/machines.ts';
+import {
+  childrenOf,
+  coreOf,
+  invokedBy,
+  isMachine,
+  namesInvoke,
+  statesOf,
+} from '../../../xstate/machines.ts';
 import { inlineActionsOf } from '../../unnamed-matching/inline-actions.ts';
-import { childrenOf } from './action-names.ts';
 
 /** Describes each unnamed part of the logic and its child machines, with the remedy. */
 export function unnamedPartsOf(

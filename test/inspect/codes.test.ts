@@ -22,6 +22,7 @@ const REPORTED = /\b(?:warn|troubled|entityTroubled)\([^;]*?new (\w+Error)\(([^;
 const PASSED_ON = [
   'EventLoopBlockedError',
   'IndexValueError',
+  'InvalidEntityOptionError',
   'ScheduleChangedError',
   'StoreError',
   'StoreSetupError',

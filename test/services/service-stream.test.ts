@@ -112,6 +112,7 @@ describe('the items of a stream', () => {
         '`Readable.from`',
         () => Readable.from([text, 'z'], { objectMode: false, encoding: 'utf8' }),
       ],
+      ['`Readable.from` of one string', () => Readable.from(`${text}z`)],
       ['a Readable with an encoding', () => new PassThrough({ encoding: 'utf8' }).end(`${text}z`)],
     ])('are split between characters if %s has a larger string', async (_, get) => {
       const { items, end } = await (await streaming({ get }, config)).read('get');
@@ -121,7 +122,7 @@ describe('the items of a stream', () => {
 
     test.each([
       ['a frame of a web stream', () => new ReadableStream({ pull: (to) => to.enqueue(bytes) })],
-      ['a string among the records of a Readable', () => Readable.from([text])],
+      ['a string among the records of a Readable', () => Readable.from([text, 'z'])],
       ['a buffer among the records of a Readable', () => Readable.from([bytes, 'z'])],
       ['an object of a Readable', () => Readable.from([{ bytes }])],
     ])('are not split if they are %s', async (_, get) => {

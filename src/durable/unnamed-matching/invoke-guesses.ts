@@ -59,8 +59,8 @@ export function pairsInOrder<TChild extends Child, TSlot extends Slot>(
 }
 
 /**
- * Whether two of the paired `invoke` entries each compute the stored input of the other's child, and
- * not that of their own. Entries that handle no result can be exchanged without harm.
+ * Whether two of the paired `invoke` entries each compute the stored input of the other's child,
+ * and not that of their own. Entries that handle no result can be exchanged without harm.
  */
 export function areExchanged(
   pairs: ReadonlyMap<Child, Slot>,

@@ -204,7 +204,8 @@ export const NEXT_KEY = firstPollEntry(
 export const NEXT_SHARD = firstPollEntry('shard, key, id', `${OF_POLL} and shard > :shard`);
 export const OLDEST_MESSAGES = `
 select shard, key, id from chartmesh_inbox not indexed
-where id > :afterId and ${OF_POLL} and shard in (select value from json_each(:shards))
+where id > :afterId and cluster = :cluster and ${OF_POLL}
+  and shard in (select value from json_each(:shards))
 order by id limit :limit`;
 
 export const PARK = `

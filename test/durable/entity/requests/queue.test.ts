@@ -55,7 +55,7 @@ const confirmed = [{ id: 'pay', key: 'pay-1', attempt: 1 }];
 
 function addRetry(queue: Queue, id: string, caller: Caller) {
   const request = { type: 'retry', id, confirmed } as const;
-  queue.add(request, caller, new RetryCommand(request, { queue } as never, caller));
+  queue.add(request, caller, new RetryCommand(request, { queue, record: {} } as never, caller));
 }
 
 test('a confirmed retry that has begun is marked `mayHaveRun` if its entity moves, and a waiting one is not', () => {

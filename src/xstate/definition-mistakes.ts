@@ -9,6 +9,7 @@ import {
   actionsOf,
   childrenOf,
   coreOf,
+  edgesOf,
   isMachine,
   logicAt,
   otherReleaseOf,
@@ -46,6 +47,7 @@ export function mistakesOf(
     ...invalidDelaysIn(coreOf(logic), name),
     ...duplicateIdsIn(coreOf(logic), name),
     ...finalInvokesIn(coreOf(logic), name),
+    ...ignoredGuardsIn(coreOf(logic), name),
     ...asyncGuardsIn(coreOf(logic), name),
     ...asyncActionsIn(coreOf(logic), name),
     ...children.flatMap(({ step, read }) => mistakesOf(read(), name + step, seen)),
@@ -99,6 +101,19 @@ function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: st
     const text = `${place} uses the delay '${name}', which ${fault}`;
     return { name, text, remedy };
   });
+}
+
+/** `cond` is the name from XState 4, which only a development build of XState refuses. */
+function ignoredGuardsIn({ root }: AnyStateMachine, machine: string): Mistake[] {
+  return statesOf(root).flatMap(([path, state]) =>
+    ['cond', 'guards']
+      .filter((key) => edgesOf(state).some((edge) => fieldsOf(edge)[key] !== undefined))
+      .map((key) => ({
+        name: machine + path,
+        text: `state '${machine}${path}' has a transition with \`${key}\`, which XState ignores`,
+        remedy: 'rename it to `guard`',
+      })),
+  );
 }
 
 const REMOVE_ASYNC = 'remove `async`, and get the value from a step or from the event';

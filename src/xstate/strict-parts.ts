@@ -110,7 +110,7 @@ export class StrictParts {
     if (isCallback(assignment)) return this.#callback(assignment, who);
     const fields = { ...fieldsOf(assignment) };
     for (const [name, value] of Object.entries(fields)) {
-      if (isCallback(value)) fields[name] = this.#callback(value, who);
+      if (isCallback(value)) fields[name] = this.#callback(value, who, true);
       else if (isDeclared && !Object.is(copyOf(value), value)) fields[name] = () => copyOf(value);
     }
     return fields;
@@ -136,9 +136,13 @@ export class StrictParts {
     return resolve ? Object.assign(() => {}, { resolve }) : action;
   }
 
-  #callback(callback: Callback, who: string): Callback {
-    return (args, params) =>
-      this.#isStrict ? synchronous(callback(args, params), who) : callback(args, params);
+  /** A field may hold another thenable than a promise, such as a query builder. */
+  #callback(callback: Callback, who: string, isField = false): Callback {
+    return (args, params) => {
+      const result = callback(args, params);
+      const isChecked = this.#isStrict && (!isField || types.isPromise(result));
+      return isChecked ? synchronous(result, who) : result;
+    };
   }
 }
 

@@ -129,7 +129,15 @@ const add = assign({
 const cart = (config: object, ...first: unknown[]) =>
   machineOf({
     ...config,
-    on: { go: { actions: [...first, add, reply(({ context }) => context.items)] } },
+    on: {
+      go: {
+        actions: [
+          ...first,
+          add,
+          reply(({ context }: { context: { items: unknown } }) => context.items),
+        ],
+      },
+    },
   });
 
 /** The messages of an error and of its causes. */
@@ -176,7 +184,7 @@ describe.each(HOSTS)('in %s', (_, host) => {
       const actions = [
         assign({ a: frozen, b: () => shared }),
         enqueueActions(({ enqueue }) => enqueue.assign({ c: shared })),
-        reply(({ context: { a, b, c, d } }) => [
+        reply(({ context: { a, b, c, d } }: { context: Record<string, unknown> }) => [
           a === frozen,
           ...[b, c, d].map((x) => x === shared),
         ]),

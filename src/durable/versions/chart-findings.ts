@@ -8,6 +8,7 @@ import type { StoredActor } from '../record/entity-record.ts';
 import { actionsOf } from '../unnamed-matching/inline-actions.ts';
 import { instancesIn, machinesOf } from './machine-tree.ts';
 import type { Warning } from './report.ts';
+import { isUnwatched } from './written-fields.ts';
 
 /** The actions that a state names and its machine does not define. XState skips them. */
 export function undefinedActionsOf(logic: AnyActorLogic, kind: string): readonly Warning[] {
@@ -26,6 +27,16 @@ export function undefinedActionsOf(logic: AnyActorLogic, kind: string): readonly
         remedy: 'correct the name, or add the action to setup({ actions })',
       }));
   });
+}
+
+export function unwatchedContextsOf(logic: AnyActorLogic, kind: string): readonly string[] {
+  const paths = [...machinesOf(logic)].flatMap(([machine, path]) =>
+    isUnwatched(machine) ? path : [],
+  );
+  return paths.map(
+    (path) =>
+      `a new field in the context of '${kind}${path}' would go unnoticed: let its function return an object literal`,
+  );
 }
 
 /** The active states with an `always` whose guard passes now. A load does not take it. */

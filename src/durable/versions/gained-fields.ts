@@ -22,6 +22,8 @@ export interface GainedField {
   readonly name: string;
   readonly text: string;
   readonly remedy: string;
+  /** True if earlier code has supplied the field through `meta.ifMissing`. */
+  readonly wasFilled: boolean;
 }
 
 /**
@@ -36,11 +38,23 @@ export function compareFields(kind: EntityKind, body: string | null) {
   for (const [machine, path] of isBuiltIn ? [] : machinesOf(kind.machine.source)) {
     const written = writtenFieldsOf(machine);
     if (written === null) continue;
-    next[path] = [...new Set([...(next[path] ?? []), ...written.all])];
+    // A filled field stays new, so that its line cannot go while an entity still lacks it.
+    const filledPath = `${path}#ifMissing`;
+    const add = (key: string, names: readonly string[]) => {
+      next[key] = [...new Set([...(next[key] ?? []), ...names])];
+    };
+    add(
+      path,
+      written.all.filter((name) => !written.filled.includes(name)),
+    );
+    if (written.filled.length > 0) add(filledPath, written.filled);
     for (const name of written.needed.filter((each) => known[path]?.includes(each) === false)) {
       const text = `the context of '${kind.name}${path}' has the new field '${name}', which stored entities lack`;
-      const remedy = `add ${ifMissingLine(name)} to that machine, or set the field in a migration`;
-      gained.push({ machine, name, text, remedy });
+      const wasFilled = known[filledPath]?.includes(name) === true;
+      const remedy = wasFilled
+        ? 'keep its line in meta.ifMissing until `chartmesh migrate` has stored it'
+        : `add ${ifMissingLine(name)} to that machine, or set the field in a migration`;
+      gained.push({ machine, name, text, remedy, wasFilled });
     }
   }
   const isSame = JSON.stringify(next) === JSON.stringify(known);
@@ -71,7 +85,7 @@ export interface FieldScan {
  * `maxEntities` entities at most. There are two such cases:
  * - An active instance of the machine lacks the field, even after the migrations.
  * - No instance has the field, and there is an entity to which no migration applies. Nodes with the
- *   previous code may then create such an instance at any time.
+ *   previous code may then create such an instance at any time, unless they fill the field in.
  */
 export async function unsuppliedOf(
   kind: EntityKind,
@@ -98,7 +112,8 @@ export async function unsuppliedOf(
     // SQLite calls are synchronous, so yield to the event loop between pages.
     if (scan.store.simulation === undefined) await pause(scan.clock, 0);
   }
-  return gained.filter((field) => lacked.has(field) || (hasSameVersion && !had.has(field)));
+  const mayLack = (field: GainedField) => hasSameVersion && !field.wasFilled && !had.has(field);
+  return gained.filter((field) => lacked.has(field) || mayLack(field));
 }
 
 /** The unfinished entities. If there are none, it yields one page of the finished ones. */

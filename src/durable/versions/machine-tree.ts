@@ -10,7 +10,9 @@ export function machinesOf(
   found = new Map<AnyStateMachine, string>(),
 ): ReadonlyMap<AnyStateMachine, string> {
   if (!isMachine(logic) || found.has(coreOf(logic))) return found;
-  found.set(coreOf(logic), path);
+  // The inline children of one state have the same path.
+  const twins = [...found.values()].filter((each) => each.split('@')[0] === path).length;
+  found.set(coreOf(logic), twins > 0 ? `${path}@${twins}` : path);
   // Skip getters, which may return a new machine on every read, so that the recursion ends.
   for (const { step, isGetter, read } of childrenOf(logic))
     if (!isGetter) machinesOf(read(), path + step, found);

@@ -15,16 +15,14 @@ async function queue() {
       limit: limit('jobs', { perNode: 10 }),
     })
     .done();
+  const kind = defineKind({ name: 'jobs', machine });
   const sim = createSimulation({ seed: 1, nodes: 2, store: { latencyMs: { min: 1, max: 1 } } });
   onTestFinished(() => sim.dispose());
   sim.start();
   await sim.waitForConvergence();
   const { store } = sim;
-  const jobs = entities(sim.node('n1').cluster, { name: 'jobs' }, { store });
-  const serve = () =>
-    sim.settle(
-      entities(sim.node('n2').cluster, defineKind({ name: 'jobs', machine }), { store }).started,
-    );
+  const jobs = entities<typeof kind>(sim.node('n1').cluster, { name: 'jobs' }, { store });
+  const serve = () => sim.settle(entities(sim.node('n2').cluster, kind, { store }).started);
   let count = 0;
   const post = (length: number) => {
     const next = () => jobs.create(`job-${10_000 + count}`, { number: count++ }, { wait: false });

@@ -81,6 +81,17 @@ describe('a new field without `ifMissing`', () => {
   });
 });
 
+test('`check` notes a context function whose fields it cannot read', async () => {
+  const { notes } = await (await stored()).check(cards(() => structuredClone(OLD)));
+  expect(notes).toContainEqual(expect.stringContaining("context of 'k' would go unnoticed"));
+});
+
+test('`check` reports a field that a migration drops as a lost value', async () => {
+  const kind = cards(NEW, {}, { 1: { context: () => ({ limit: 7 }) } });
+  const { warnings } = await (await stored()).check(kind);
+  expect(warnings).toMatchObject([{ reason: 'lost_value', name: 'plan' }]);
+});
+
 describe('`meta.ifMissing`', () => {
   const byPlan = { limit: ({ context }: { context: typeof OLD }) => `${context.plan} limit` };
 
@@ -93,6 +104,15 @@ describe('`meta.ifMissing`', () => {
     await deploy.sim.settle(deploy.tell('k', 'a', ['close']));
     await deploy.serve(cards(NEW));
     expect(await contextOf(deploy)).toEqual(filled);
+  });
+
+  test('cannot be removed while a stored entity lacks the field', async () => {
+    const deploy = await stored();
+    await deploy.serve(cards(NEW, { limit: 7 }));
+    await deploy.serve(cards(NEW));
+    expect(deploy.told).toEqual([
+      expect.stringContaining('until `chartmesh migrate` has stored it'),
+    ]);
   });
 
   test('does not fill in a field that a transition has emptied', async () => {
@@ -165,7 +185,14 @@ test.each<[string, string[] | undefined]>([
   ['e=>({a:e.input.a,b:void 0,c:`},`})', ['c']],
   ['({ input: { a } }) => ({ a, b, ...c, [d]: 1, e: a?.e, f: a ?? 0 })', ['b', 'f']],
   ['function ({ input }) { const a = { b: 1 }; return { a }; }', ['a']],
-  ['({ input }) => { if (input) return { a: 1 }; return { b: 1 }; }', undefined],
+  ['({ input }) => { if (input) { return { a: 1, b: 1 } } return { b: 1 }; }', ['b']],
+  ['({ input }) => (input?.a ? { a: 1, b: 1 } : { b: 2 })', ['b']],
+  ['({ input: { a = 5, b } }) => ({ a, b, c: 5 })', ['a', 'c']],
+  ['({ input = {} }) => { const { a, b = 1 } = input; return { a, b, c: input.c }; }', ['b']],
+  ['e=>(check(e),Object.freeze({a:1}))', ['a']],
+  ['() => { const n = 1, all = { a: n }; return all; }', ['a']],
+  ['() => { function f() { return 1; } const g = () => { return 2; }; return { a: f() }; }', ['a']],
+  ['() => { const a = b, b = a; return a; }', undefined],
   ['({ input }) => build(input)', undefined],
 ])('the watched fields of the context %s are %j', (source, names) => {
   const context = new Function(`return ${source}`)();

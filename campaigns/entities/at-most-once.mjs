@@ -19,7 +19,7 @@ const PROGRAM = new URL('at-most-once-node.mjs', import.meta.url);
 /** Twice the default lease. */
 const PAUSE_MS = 8_000;
 /** Longer than a stopping node waits for an attempt. */
-const SLOW_CALL_MS = 6_000;
+const SLOW_CALL_MS = 10_000;
 const PATIENTLY = { timeoutMs: PATIENCE_MS };
 
 const options = readOptions({

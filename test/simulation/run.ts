@@ -201,7 +201,7 @@ async function loseStore(world: CheckedCluster): Promise<void> {
  * The longest time that a stopping node waits for open asks, before it hands over its entities and
  * leaves.
  */
-const DRAIN_MS = 2_000;
+const DRAIN_MS = 7_000;
 
 /** I10: the nodes leave gracefully one by one, and leak nothing. */
 async function stopAll(world: CheckedCluster): Promise<void> {

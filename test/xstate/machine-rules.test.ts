@@ -163,6 +163,12 @@ describe.each(HOSTS)('in %s', (_, host) => {
       expect(await answers(machine, 'ann')).toEqual([expect.stringContaining('is async')]);
     });
 
+    test('lets a field hold a thenable that is not a promise', async () => {
+      const query = () => Object.defineProperty({}, 'then', { value() {} });
+      const actions = [assign({ query }), assign({ query: null }), reply(() => 'taken')];
+      expect(await answers(machineOf({ on: { go: { actions } } }), 'ann')).toEqual(['taken']);
+    });
+
     test('fails a transition for a promise or an unknown delay', async () => {
       for (const [go, text] of RUNTIME_MISTAKES) {
         const machine = machineOf({ on: { go } }, PROVIDED);
@@ -248,4 +254,9 @@ describe.each([
     await sim.settle(sim.node('n1').cluster.stop());
     expect(await sim.settle(after('o', { type }).catch(({ reason }) => reason))).toBe(expected);
   });
+});
+
+test('a guard under a key that XState ignores is refused at the definition', () => {
+  const machine = machineOf({ on: { go: { guards: () => false } } });
+  expect(() => defineKind({ name: 'doors', machine })).toThrow('rename it to `guard`');
 });

@@ -11,14 +11,18 @@ export function judgePayment({ key, history }, calls, charges, find) {
   }
   // Only the operator's calls have a `by`, and each of them makes the payment start a new charge.
   let round = 0;
-  for (const { seq, by, event, notes = [] } of history) {
+  for (const { seq, at, by, event, notes = [] } of history) {
     const detail = `${event.type} at entry ${seq}`;
     const halt = notes.find(({ type }) => type === 'halted');
     if (halt && by === null) find('order', 'a resolution was overtaken', detail);
     const isLate = (each) => each.key === key && each.round === round && each.at > halt.at;
     if (halt && charges.some(isLate)) find('order', 'a halted step ran again', detail);
     if (by === null) continue;
-    const noted = notes.filter((note) => note.by === by).length;
+    // In a payment that has not halted, a due delay runs first in the same write, and gets the note.
+    const write = history.filter((entry) => Number(entry.at) === Number(at) && entry.seq <= seq);
+    const noted = write
+      .flatMap((entry) => entry.notes ?? [])
+      .filter((note) => note.by === by).length;
     if (noted !== 1) find('wrong', 'a resolution has no note, or several', detail);
     round += 1;
   }

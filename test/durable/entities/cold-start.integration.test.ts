@@ -65,6 +65,6 @@ async function delayedAnswers(seed: number) {
 test('a new process that is slow at first delays few answers', async () => {
   // The count depends on the timing of the join, so the median of several seeds decides.
   const counts = [];
-  for (let seed = 1; seed <= 7; seed += 1) counts.push(await delayedAnswers(seed));
-  expect(counts.sort((a, b) => a - b)[3]).toBeLessThan(8);
+  for (let seed = 1; seed <= 21; seed += 1) counts.push(await delayedAnswers(seed));
+  expect(counts.sort((a, b) => a - b)[10]).toBeLessThan(8);
 });

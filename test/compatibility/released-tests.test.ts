@@ -69,6 +69,9 @@ const CHANGED_INTERNALS: Lists = {
   'a string in an envelope becomes a plain `Uint8Array`, as its type says': [
     'sharding/envelope/envelope.test.ts > an envelope is stamped with a creation time only once',
   ],
+  'the logic of a hosted actor is a wrapper of the application’s machine': [
+    'sharding/keys/charts.test.ts > the inspector of a cluster sees the charts of keys',
+  ],
   '`writeNotice` always writes `extras`': [
     'sharding/carriers/mesh/notice.test.ts > the notice in which a node announces its shards is run-length encoded',
   ],
@@ -78,6 +81,12 @@ const WARNINGS = 'api/config/warnings.test.ts > warnings at start for the option
 
 /** Tests that expect something that the changelog lists as removed or corrected. */
 const EXEMPTIONS: Lists = {
+  'Mistakes in a machine fail, where they were only reported': [
+    'durable/entities/changed-context.test.ts > a real node reports once that an action changes',
+    'durable/entities/definition-mistakes.test.ts > `check` and a starting node report the same',
+    'durable/entities/logic.test.ts > actions a simulation reports an action that mutates',
+    'durable/entities/lost-work.test.ts > children that are started with the same id in one transition are reported when they are started by two regions',
+  ],
   'A stop has one limit of 7 s, which the handlers of sent messages and steps share': [
     'actors/refs/messages.test.ts > when a node has stopped pending asks',
     'actors/refs/messages.test.ts > when a node has stopped `replyTo.signal`',

@@ -20,7 +20,10 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
     /^import \{(.*) rooms \} from '(.*)\/entries\/sharding\.ts';/gm,
     "import {$1 } from '$2/sharding/index.ts'; import { rooms } from '$2/rooms/index.ts';",
   ],
-  [/\bactorHandler\(/g, '((of, given) => actorHandler(of, { cacheSize: 1_024, ...given }))('],
+  [
+    /\bactorHandler\(/g,
+    '((of: Parameters<typeof actorHandler>[0], given?: object) => actorHandler(of, { cacheSize: 1_024, ...given }))(',
+  ],
   ['actorHandler, [create, { idleMs', 'actorHandler, [create, { cacheSize: 1, idleMs'],
   ["singleton('clock', options)", "singleton('clock', { handOver: false, ...options })"],
   ["[actors.singleton('room'),", "[actors.singleton('room', { handOver: false }),"],

@@ -1,7 +1,7 @@
 // A job halts only for a cause, and its node reports that.
 import { COMMANDS, isHarsh, isTouched, mayFail } from './excuses.mjs';
 
-const CAUSES = /planned|timed out|timeout|interrupted|not repeated|deleted|forgotten/;
+const CAUSES = /planned|timed out|timeout|interrupted|not repeated|deleted|forgotten|removed/;
 
 export function judgeHalts(world, jobs) {
   for (const { id, name, kind, halted, value } of jobs.filter((job) => job.halted)) {

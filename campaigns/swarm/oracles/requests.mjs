@@ -17,7 +17,8 @@ const REFUSALS = {
   abort: NO_ACTIVE_JOB,
   note: NO_ACTIVE_JOB,
   result: NO_ACTIVE_JOB,
-  retry: NO_ACTIVE_JOB,
+  // A kept output of another version needs a choice: see docs/reference/repairs.md.
+  retry: new RegExp(`${NO_ACTIVE_JOB.source}|unexpected`),
   restart: NO_ACTIVE_JOB,
   retryFailed: /unexpected|not_found/,
   runNow: /finished|halted|not_found|forgotten|unexpected/,

@@ -65,3 +65,16 @@ test('a step gets the value of an Observable that is already running', async () 
   });
   expect(await toPromise(createActor(emit).start())).toBe('sent');
 });
+
+test('a job gets the value of an Observable that is already running', async () => {
+  const emit = () => {
+    const sent$ = connectable(defer(async () => 'sent'));
+    sent$.connect();
+    return sent$;
+  };
+  const machine = sequence()
+    .step('emit', emit)
+    .done(({ emit }) => emit);
+  const job = createActor(machine, { input: {} }).start();
+  expect(await toPromise(job)).toEqual({ outcome: 'done', value: 'sent' });
+});

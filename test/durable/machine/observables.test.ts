@@ -75,6 +75,6 @@ test('a job gets the value of an Observable that is already running', async () =
   const machine = sequence()
     .step('emit', emit)
     .done(({ emit }) => emit);
-  const job = createActor(machine, { input: {} }).start();
+  const job = createActor(machine).start();
   expect(await toPromise(job)).toEqual({ outcome: 'done', value: 'sent' });
 });

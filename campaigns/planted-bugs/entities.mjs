@@ -260,7 +260,7 @@ const MACHINES = [
       ),
       edit(
         'src/durable/executor/logic/machine-logic.ts',
-        'logic.transition(snapshot, event, inside)',
+        'ruled.transition(snapshot, event, inside)',
         `(() => {
            const [next, actions] = transition(logic, snapshot, event);
            for (const action of actions) inside.actionExecutor(action);

@@ -175,11 +175,11 @@ export const KIND_MUTANTS = [
       ),
       edit(
         'src/durable/scheduler/entity-table.ts',
-        'if (!this.#wakers.get(kind)?.waking.add(key, cause)) this.poll.soon();',
+        'this.poll.notify(kind, key, cause, this.#wakers.get(kind)?.waking);',
         `const row = globalThis.copies.get(kind + '/' + key);
          if (row) this.entity(kind, key)?.add({ type: 'row', row }, null);
          globalThis.copies.delete(kind + '/' + key);
-         if (!this.#wakers.get(kind)?.waking.add(key, cause)) this.poll.soon();`,
+         this.poll.notify(kind, key, cause, this.#wakers.get(kind)?.waking);`,
       ),
       edit(
         QUEUE,

@@ -33,7 +33,7 @@ export async function bundle(outfile, edits = [], entry = 'test/simulation/worke
     platform: 'node',
     format: 'esm',
     packages: 'external',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     plugins: edits.length === 0 ? [] : [editing(edits, pending)],
   });

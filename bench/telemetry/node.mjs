@@ -35,9 +35,9 @@ const client = await start('client');
 if (use !== 'none') {
   const { metrics, trace } = await import('@opentelemetry/api');
   const { MeterProvider } = await import('@opentelemetry/sdk-metrics');
-  const { BasicTracerProvider } = await import('@opentelemetry/sdk-trace-base');
+  const { TracerProvider } = await import('@opentelemetry/sdk-trace');
   metrics.setGlobalMeterProvider(new MeterProvider());
-  trace.setGlobalTracerProvider(new BasicTracerProvider());
+  trace.setGlobalTracerProvider(new TracerProvider());
 }
 if (use === 'measured') {
   const { telemetry } = await import('../../dist/telemetry/index.js');

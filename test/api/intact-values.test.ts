@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { serialize } from 'node:v8';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
@@ -41,7 +41,7 @@ const VALUES: unknown[] = [
   // These span several records of a link.
   Buffer.alloc(70_000, 1),
   [new Uint8Array(70_000), Buffer.alloc(70_000, 2), new Uint8Array(1)],
-  ...fc.sample(anyValue, { seed: 1, numRuns: allOrFew(300, 40) }),
+  ...(await fc.sample(anyValue, { seed: 1, numRuns: allOrFew(300, 40) })),
 ];
 
 const machine = createMachine({

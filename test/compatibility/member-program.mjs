@@ -78,9 +78,9 @@ const parts = { build: buildName, cluster, chartmesh, durable, machine, xstate, 
 async function startTracing() {
   const { context, trace } = await import('@opentelemetry/api');
   const { AsyncLocalStorageContextManager } = await import('@opentelemetry/context-async-hooks');
-  const { BasicTracerProvider } = await import('@opentelemetry/sdk-trace-base');
+  const { TracerProvider } = await import('@opentelemetry/sdk-trace');
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
-  trace.setGlobalTracerProvider(new BasicTracerProvider());
+  trace.setGlobalTracerProvider(new TracerProvider());
   (await load('telemetry')).telemetry(cluster);
 }
 

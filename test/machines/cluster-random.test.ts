@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { PeerEvent } from '../../src/machines/peer.ts';
 import type { SeedEvent } from '../../src/machines/seed.ts';
@@ -84,8 +84,8 @@ function actual(test: ReturnType<typeof createTestCluster>): string[] {
 const RUNS_OF_STEPS = { numRuns: allOrFew(100, 25) };
 
 describe("the node's lifecycle statechart, after any random sequence of events,", () => {
-  it('runs in each state exactly the actors of that state, and never fails', () => {
-    fc.assert(
+  it('runs in each state exactly the actors of that state, and never fails', async () => {
+    await fc.assert(
       fc.property(steps, (steps) => {
         const test = createTestCluster();
         for (const step of steps) {
@@ -103,8 +103,8 @@ describe("the node's lifecycle statechart, after any random sequence of events,"
     );
   });
 
-  it('cuts the remaining links at the end of each stop, and only then', () => {
-    fc.assert(
+  it('cuts the remaining links at the end of each stop, and only then', async () => {
+    await fc.assert(
       fc.property(steps, (steps) => {
         const test = createTestCluster();
         let stops = 0;
@@ -121,8 +121,8 @@ describe("the node's lifecycle statechart, after any random sequence of events,"
     );
   });
 
-  it('is stopped within the leave timeout after a stop, with nothing left, and can run again', () => {
-    fc.assert(
+  it('is stopped within the leave timeout after a stop, with nothing left, and can run again', async () => {
+    await fc.assert(
       fc.property(steps, (steps) => {
         const test = createTestCluster();
         for (const step of steps) apply(test, step);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerEvent } from '../../src/machines/peer.ts';
 import { allOrFew } from '../support/cases.ts';
 import { startPeer } from './peer-rig.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { check, startWatched } from './peer-random.fixtures.ts';
 
-it('under random events, the peer statechart holds a session exactly while greeting or connected, and every other session is closed once', () => {
-  check((steps) => {
+it('under random events, the peer statechart holds a session exactly while greeting or connected, and every other session is closed once', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) {
       test.apply(step);
@@ -15,8 +15,8 @@ it('under random events, the peer statechart holds a session exactly while greet
   });
 });
 
-it('under random events, the peer statechart alternates `up` and `down`, and emits `unreachable` at most once between two `up` events', () => {
-  check((steps) => {
+it('under random events, the peer statechart alternates `up` and `down`, and emits `unreachable` at most once between two `up` events', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) {
       test.apply(step);
@@ -32,7 +32,7 @@ it('under random events, the peer statechart alternates `up` and `down`, and emi
   });
 });
 
-it('under random events, the peer statechart has a dial open only in `dialing`, and only the timers of its current state', () => {
+it('under random events, the peer statechart has a dial open only in `dialing`, and only the timers of its current state', async () => {
   const timers: Record<string, readonly number[]> = {
     idle: [0],
     left: [0],
@@ -43,7 +43,7 @@ it('under random events, the peer statechart has a dial open only in `dialing`, 
     alive: [0, 1],
     suspect: [0, 1],
   };
-  check((steps) => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) {
       test.apply(step);

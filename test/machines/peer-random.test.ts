@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { check, startWatched } from './peer-random.fixtures.ts';
 import { PEER } from './peer-rig.ts';
 
-it('under random events, the peer statechart alternates `suspect` and `fresh` while it is up, and never emits them otherwise', () => {
-  check((steps) => {
+it('under random events, the peer statechart alternates `suspect` and `fresh` while it is up, and never emits them otherwise', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
     const lives = test.emitted.map(({ type }) => type).join(' ');
@@ -13,8 +13,8 @@ it('under random events, the peer statechart alternates `suspect` and `fresh` wh
   });
 });
 
-it('in any state, the peer statechart ignores `session.closed` for a session that it does not hold', () => {
-  check((steps) => {
+it('in any state, the peer statechart ignores `session.closed` for a session that it does not hold', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
     const before = test.peer.getSnapshot();
@@ -26,8 +26,8 @@ it('in any state, the peer statechart ignores `session.closed` for a session tha
   });
 });
 
-it('the peer statechart always redials after its backoff, and never dials by itself in `idle` or `left`', () => {
-  check((steps) => {
+it('the peer statechart always redials after its backoff, and never dials by itself in `idle` or `left`', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
     const dialsBefore = test.dials.startedAtMs.length;
@@ -39,8 +39,8 @@ it('the peer statechart always redials after its backoff, and never dials by its
   });
 });
 
-it('the peer statechart resets its backoff only after it has been connected for a whole heartbeat timeout', () => {
-  check((steps) => {
+it('the peer statechart resets its backoff only after it has been connected for a whole heartbeat timeout', async () => {
+  await check((steps) => {
     const test = startWatched();
     let upSinceMs: number | null = null;
     for (const step of steps) {
@@ -55,8 +55,8 @@ it('the peer statechart resets its backoff only after it has been connected for 
   });
 });
 
-it('the peer statechart stays active, without errors, after any random sequence of events', () => {
-  check((steps) => {
+it('the peer statechart stays active, without errors, after any random sequence of events', async () => {
+  await check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
     expect(test.errors).toEqual([]);

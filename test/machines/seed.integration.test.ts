@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EVENTS, startSeed } from './seed.fixtures.ts';
 
@@ -14,8 +14,8 @@ describe('the statechart for a seed address, after any random sequence of events
   const wait = fc.constantFrom(1, 100, 8_000);
   const steps = fc.array(fc.oneof(event, wait), { maxLength: 40, size: 'max' });
 
-  it('has at most one dial attempt open, has only the timers of its state, and can still connect', () => {
-    fc.assert(
+  it('has at most one dial attempt open, has only the timers of its state, and can still connect', async () => {
+    await fc.assert(
       fc.property(steps, (steps) => {
         const test = startSeed();
         for (const step of steps) {

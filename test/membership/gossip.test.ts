@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import {
   answersTo,
@@ -136,7 +136,7 @@ describe("the answer to a peer's gossiped view", () => {
   });
 });
 
-it('one gossip exchange makes any two membership views equal', () => {
+it('one gossip exchange makes any two membership views equal', async () => {
   const arbitrary = fc.array(
     fc.record({
       name: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
@@ -157,7 +157,7 @@ it('one gossip exchange makes any two membership views equal', () => {
       if (taken !== null) view.merge(taken);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(arbitrary, arbitrary, (mine, theirs) => {
       const here = filled(mine);
       const there = filled(theirs);

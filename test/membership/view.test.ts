@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { NodeId } from '../../src/membership/node-id.ts';
 import { compareEntries, View, type ViewEntry } from '../../src/membership/view.ts';
@@ -39,22 +39,22 @@ const merged = (...lists: readonly (readonly ViewEntry[])[]) => {
 };
 
 describe('merging entries into the membership view', () => {
-  it('does not depend on the order of updates', () => {
+  it('does not depend on the order of updates', async () => {
     const shuffled = arbitraryEntries.chain((list) =>
       fc.tuple(
         fc.constant(list),
         fc.shuffledSubarray(list, { minLength: list.length, maxLength: list.length }),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, ([list, other]) => {
         expect(merged(other).entries()).toEqual(merged(list).entries());
       }),
     );
   });
 
-  it('is associative', () => {
-    fc.assert(
+  it('is associative', async () => {
+    await fc.assert(
       fc.property(arbitraryEntries, arbitraryEntries, arbitraryEntries, (a, b, c) => {
         const left = merged(merged(a, b).entries(), c);
         const right = merged(a, merged(b, c).entries());
@@ -63,8 +63,8 @@ describe('merging entries into the membership view', () => {
     );
   });
 
-  it('is idempotent: a repeated update changes nothing', () => {
-    fc.assert(
+  it('is idempotent: a repeated update changes nothing', async () => {
+    await fc.assert(
       fc.property(arbitraryEntries, (list) => {
         const view = merged(list);
         const before = view.entries();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorRedactor } from '../../src/redaction/error-redactor.ts';
 import { FailureSecrets } from '../../src/redaction/failure-secrets.ts';
@@ -17,7 +17,7 @@ function startsOf(text: string, part: string): number[] {
   return [...Array(text.length).keys()].filter((at) => text.startsWith(part, at));
 }
 
-test('a search finds each occurrence of each string, also when it is used again', () => {
+test('a search finds each occurrence of each string, also when it is used again', async () => {
   const strings = fc.array(stringOf(['a', 'b', '\0'], 1, 6), { maxLength: 12 });
   const texts = fc.array(stringOf(['a', 'b', '\0'], 0, 40), { maxLength: 3 });
   const property = fc.property(strings, texts, (all, each) => {
@@ -31,7 +31,7 @@ test('a search finds each occurrence of each string, also when it is used again'
       expect(found.sort()).toEqual(expected.sort());
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 /**
@@ -52,7 +52,7 @@ function maskedOneByOne(text: string, secrets: readonly string[]): string {
   return masked;
 }
 
-test('a text shows nothing that is hidden when its secrets are replaced one by one', () => {
+test('a text shows nothing that is hidden when its secrets are replaced one by one', async () => {
   const units = ['a', 'a', 'b', ' '];
   const secrets = fc.array(stringOf(units, 1, 11), { minLength: 1, maxLength: 8 });
   const pieces = fc.array(fc.oneof(fc.nat(7), stringOf(units, 0, 3)), { maxLength: 10 });
@@ -61,7 +61,7 @@ test('a text shows nothing that is hidden when its secrets are replaced one by o
     const visible = withoutQuoted(text, all).split('[hidden]');
     expect(maskedOneByOne(text, all)).toMatch(new RegExp(`^${visible.join('.{3,}')}$`));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test.each([

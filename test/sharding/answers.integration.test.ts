@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NoShardSubscriberError, ShardingError } from '../../src/errors/sharding.ts';
 import { Envelope } from '../../src/sharding/envelope/envelope.ts';
@@ -100,7 +100,7 @@ class Ledger {
 
 test('each request settles exactly once and never with another’s answer, despite late, duplicate and forged answers, cancels and closing', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (planned) => {
+    fc.property(steps, async (planned) => {
       const clock = new PatientClock();
       const puppet = new Puppet();
       const transport = new CarriedTransport(puppet, { clock });

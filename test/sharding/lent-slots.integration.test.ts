@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asking, codeOf } from './lent-slots.fixtures.ts';
 
@@ -15,7 +15,7 @@ test('all handler slots are free again after any sequence of cancellations and t
     maxConcurrentPerShard: fc.constantFrom(1, 2, Number.POSITIVE_INFINITY),
   });
   await fc.assert(
-    fc.asyncProperty(plan, async ({ messages, ...limits }) => {
+    fc.property(plan, async ({ messages, ...limits }) => {
       const { clock, transport, client, ask, most } = await asking(limits);
       const asked = messages.map(async ({ key, abortAt, timeoutMs }) => {
         const controller = new AbortController();

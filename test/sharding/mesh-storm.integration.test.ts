@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Envelope, meshTransport, ShardingError } from '../../src/sharding/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
@@ -21,7 +21,7 @@ test('all requests settle and none leaks after any close, stop, kill or partitio
     ends: fc.array(fc.record({ end, atMs: fc.nat({ max: 80 }) }), { maxLength: 3 }),
   });
   await fc.assert(
-    fc.asyncProperty(plan, async ({ seed, requests, ends }) => {
+    fc.property(plan, async ({ seed, requests, ends }) => {
       const sim = createSimulation({ seed, nodes: 2, config: { heartbeatIntervalMs: 500 } });
       sim.start();
       await sim.waitForConvergence();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ShardingError } from '../../src/errors/sharding.ts';
 import type { Clock } from '../../src/ports.ts';
@@ -40,7 +40,7 @@ const LIMITS = { maxConcurrentHandlers: 3, maxWaitingRequests: 10, handlerTimeou
 export function shardingStorm(name: string, makeWorld: MakeWorld, numRuns: number): void {
   test(`over ${name}, every request settles and none stays tracked, for any order of requests, cancels, timeouts and closing`, async () => {
     await fc.assert(
-      fc.asyncProperty(plan, async ({ requests, closeAtMs, closeTimeoutMs, leaveAtMs }) => {
+      fc.property(plan, async ({ requests, closeAtMs, closeTimeoutMs, leaveAtMs }) => {
         const { near, far, clock, pass, dispose } = await makeWorld(LIMITS);
         let [working, most] = [0, 0];
         const subscription = await far.subscribeShard(1, async ({ data }, context) => {

@@ -55,7 +55,7 @@ function compile(): void {
     outbase: SOURCES,
     outdir: OUTPUT,
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     sourcemap: true,
     write: false,
   });

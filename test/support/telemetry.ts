@@ -5,11 +5,11 @@ import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { type DataPoint, MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   type ReadableSpan,
   SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
 import { onTestFinished } from 'vitest';
 
 class Reader extends MetricReader {
@@ -24,8 +24,8 @@ export class Collected {
   readonly #spans = new InMemorySpanExporter();
 
   constructor() {
-    const spanProcessors = [new SimpleSpanProcessor(this.#spans)];
-    trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }));
+    const spanProcessors = [new SimpleSpanProcessor({ exporter: this.#spans })];
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }));
     context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
     metrics.setGlobalMeterProvider(new MeterProvider({ readers: [this.#reader] }));
     onTestFinished(() => {

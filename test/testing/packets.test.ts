@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Link } from '../../src/ports.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
@@ -57,8 +57,8 @@ describe('the simulated packets of a TCP connection', () => {
     size: 'max',
   });
 
-  it('may be lost, duplicated and reordered, but every byte still arrives once and in order', () => {
-    fc.assert(
+  it('may be lost, duplicated and reordered, but every byte still arrives once and in order', async () => {
+    await fc.assert(
       fc.property(fc.nat(1_000), troubles, writes, (seed, conditions, lengths) => {
         const { clock, network, near, farSeen } = connection(seed);
         network.setConditions(A, B, { ...ONE_MS, ...conditions });

@@ -1,5 +1,5 @@
 /** Requests with random parts, derived from valid ones. Set `SEED` to try others. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SETUPS } from './engines.ts';
 import { SECRET } from './orders.ts';
@@ -51,7 +51,7 @@ describe.each(SETUPS)('a web handler for %s, called through %s:', (engine, path)
     await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));
     const before = await shop.stored();
     const statuses = new Set<number>();
-    for (const [action, bytes] of fc.sample(requests, { seed, numRuns: 1_000 })) {
+    for (const [action, bytes] of await fc.sample(requests, { seed, numRuns: 1_000 })) {
       const response = await shop.settle(shop.api()(requestOf(action, bytes, { user: 'eve' })));
       const answer = await shop.settle(response.text());
       const input = `${action} ${Buffer.from(bytes).toString().slice(0, 2_000)}`;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../src/wire/codec.ts';
 import { allOrFew } from '../support/cases.ts';
@@ -27,8 +27,8 @@ const values = fc.letrec((tie) => ({
 })).value;
 
 describe('a value in a control message', () => {
-  test('survives a round trip', () => {
-    fc.assert(
+  test('survives a round trip', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const decoded = decode(encode(value));
         expect(decoded).toStrictEqual({ ok: true, value });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../src/wire/codec.ts';
 import { allOrFew } from '../support/cases.ts';
@@ -81,8 +81,8 @@ describe('decoding hostile control messages:', () => {
     expect(({} as { a?: number }).a).toBe(undefined);
   });
 
-  test('random bytes never throw', () => {
-    fc.assert(
+  test('random bytes never throw', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(typeof decode(bytes).ok).toBe('boolean');
       }),

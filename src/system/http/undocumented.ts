@@ -1,6 +1,6 @@
 /**
- * The two undocumented properties of Node.js on which a shutdown relies. The page
- * `docs/internals/process.md` lists them.
+ * How a shutdown finds a server, and keeps it from closing too early. The second relies on
+ * behaviour that Node.js does not document, which `docs/internals/process.md` describes.
  */
 import type { Server } from 'node:http';
 import type { Http2Server } from 'node:http2';
@@ -15,8 +15,9 @@ const CLOSE_IDLE = 'closeIdleConnections';
  * server is known only from its first HTTP/1 request.
  */
 export function httpServerOf(socket: Socket): HttpServer | undefined {
-  const server = Reflect.get(socket, 'server');
-  return server?.[CLOSE_IDLE] || server?.updateSettings ? server : undefined;
+  const { server } = socket;
+  const isHttp = server && (CLOSE_IDLE in server || 'updateSettings' in server);
+  return isHttp ? (server as HttpServer) : undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { leastOf, memberFor } from '../../../src/actors/names/choice.ts';
 
@@ -25,8 +25,8 @@ test('`memberFor` spreads 10,000 keys evenly over ten members', () => {
   expect(Math.max(...counts.values())).toBeLessThan(1_100);
 });
 
-test('when a member leaves, only its keys move to other members', () => {
-  fc.assert(
+test('when a member leaves, only its keys move to other members', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.nat({ max: 9 }), (key, gone) => {
       const before = memberFor(key, MEMBERS);
       const after = memberFor(key, MEMBERS.toSpliced(gone, 1));

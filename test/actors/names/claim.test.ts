@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Actors } from '../../../src/actors/actors.ts';
 import {
@@ -39,8 +39,8 @@ describe('when two actors claim the same name', () => {
     expect([precedes(first, second), precedes(second, first)]).toEqual([true, false]);
   });
 
-  test('exactly one claim wins, unless both have the same actor and timestamp', () => {
-    fc.assert(
+  test('exactly one claim wins, unless both have the same actor and timestamp', async () => {
+    await fc.assert(
       fc.property(arbitraryClaim, arbitraryClaim, (a, b) => {
         const isSame = a.ref.equals(b.ref) && a.stamp === b.stamp;
         expect([precedes(a, b), precedes(b, a)].filter(Boolean)).toHaveLength(isSame ? 0 : 1);
@@ -50,7 +50,7 @@ describe('when two actors claim the same name', () => {
 });
 
 describe('the table of names', () => {
-  test('gives a name to the claim with the highest precedence, whatever the order of arrival', () => {
+  test('gives a name to the claim with the highest precedence, whatever the order of arrival', async () => {
     const lists = fc.uniqueArray(arbitraryClaim, {
       minLength: 1,
       size: 'max',
@@ -58,7 +58,7 @@ describe('the table of names', () => {
       // Each node has one claim to a name.
       selector: ({ ref }) => `${ref.nodeId} ${ref.uid}`,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(lists, (claims) => {
         const table = new NameTable();
         for (const one of claims) table.add('x', one);

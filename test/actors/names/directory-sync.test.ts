@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SystemSend } from '../../../src/actors/association/system-messages.ts';
 import { keyOf, type NameEntry, readChange } from '../../../src/actors/names/entry.ts';
@@ -64,7 +64,7 @@ function pair(maxMessageBytes = 1_000_000) {
   };
 }
 
-test("the peer's copy of the name directory converges after any sequence of changes, lost messages and full queues", () => {
+test("the peer's copy of the name directory converges after any sequence of changes, lost messages and full queues", async () => {
   const names = ['a', 'b', 'c'];
   const deeds = fc.array(
     fc.oneof(
@@ -77,7 +77,7 @@ test("the peer's copy of the name directory converges after any sequence of chan
     ),
     { maxLength: 60, size: 'max' },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(deeds, (list) => {
       const { side, own, put, remove, flush, tellAnew } = pair(100);
       for (const { deed, name } of list) {

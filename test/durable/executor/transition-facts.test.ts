@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   copiedFacts,
@@ -27,7 +27,7 @@ const { fields } = fc.letrec((tie) => ({
   fields: fc.dictionary(name, fc.oneof({ maxDepth: 3 }, leaf, leaf, tie('fields')), { maxKeys: 3 }),
 }));
 
-test('the history stores the same bytes for an event whether or not it takes the fast path that skips redaction', () => {
+test('the history stores the same bytes for an event whether or not it takes the fast path that skips redaction', async () => {
   const numRuns = allOrFew(20_000, 2_000);
   let skipped = 0;
   const isSame = fc.property(fields, (given) => {
@@ -37,7 +37,7 @@ test('the history stores the same bytes for an event whether or not it takes the
     const copied = copiedFacts(event, [], isSecretName, HISTORY.maxEntryBytes);
     return Buffer.compare(direct.bytes, copied.bytes) === 0 && direct.omitted === copied.omitted;
   });
-  fc.assert(isSame, { seed: 1, numRuns });
+  await fc.assert(isSame, { seed: 1, numRuns });
   expect(skipped / numRuns).toSatisfy((share) => share > 0.2 && share < 0.8);
 });
 

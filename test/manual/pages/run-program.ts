@@ -34,7 +34,7 @@ function compiled(files: Record<string, string>): Record<string, string> {
       transformSync(source.replace(/('\.\.?\/[^']+)\.tsx?'/g, "$1.js'"), {
         loader: name.endsWith('x') ? 'tsx' : 'ts',
         jsx: 'automatic',
-        target: 'node20',
+        target: 'node26',
         sourcefile: name,
       }).code,
     ]),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { piecesOf } from '../../../src/codec/bytes.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
@@ -52,8 +52,8 @@ describe.each(SEALED_SUITES)('with %s records', (_, suite) => {
     .map(([border, by]) => Math.min(Math.max(0, border + by), STREAM.length - 1));
   const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
 
-  test('a large message arrives intact, with its long byte string in a buffer of its own, wherever the stream is split', () => {
-    fc.assert(
+  test('a large message arrives intact, with its long byte string in a buffer of its own, wherever the stream is split', async () => {
+    await fc.assert(
       fc.property(cuts, (places) => {
         const { bodies, ends, pings } = heard(STREAM, places);
         expect([ends, pings, bodies.map((body) => body.map(({ length }) => length))]).toEqual([
@@ -67,8 +67,8 @@ describe.each(SEALED_SUITES)('with %s records', (_, suite) => {
     );
   });
 
-  test('one flipped bit in a large message ends the session as `tampered` and delivers nothing, wherever the stream is split', () => {
-    fc.assert(
+  test('one flipped bit in a large message ends the session as `tampered` and delivers nothing, wherever the stream is split', async () => {
+    await fc.assert(
       fc.property(cuts, fc.oneof(place, fc.nat(STREAM.length - 1)), (places, at) => {
         const changed = Buffer.concat([STREAM, Buffer.alloc(70_000)]);
         changed[at] = (changed[at] ?? 0) ^ 1;
@@ -78,8 +78,8 @@ describe.each(SEALED_SUITES)('with %s records', (_, suite) => {
     );
   });
 
-  test('a message beyond the limit ends the session, wherever the stream is cut', () => {
-    fc.assert(
+  test('a message beyond the limit ends the session, wherever the stream is cut', async () => {
+    await fc.assert(
       fc.property(cuts, (places) => {
         expect(heard(STREAM, places, 100_000)).toMatchObject({ bodies: [], ends: ['too_large'] });
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LateLink } from './outbox-memory.fixtures.ts';
 
@@ -20,8 +20,8 @@ const step = fc.record({
   taken: fc.nat({ max: 5 }),
 });
 
-test('although outboxes reuse buffers, each message arrives unchanged, however late the links read their bytes', () => {
-  fc.assert(
+test('although outboxes reuse buffers, each message arrives unchanged, however late the links read their bytes', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const links = [new LateLink(), new LateLink(), new LateLink()];
       let count = 0;

@@ -106,7 +106,7 @@ describeBrowser('the console’s drawing of a large statechart', () => {
     await page.getByRole('region', { name: 'Chart of loans' }).press('+');
     await expect.poll(zoom).toEqual(['125%']);
     await page.getByRole('button', { name: 'Fit' }).press('Enter');
-    await expect.poll(scrolls).toBe(false);
+    await expect.poll(() => scrolls()).toBe(false);
 
     await page.getByRole('button', { name: 'Full window' }).press('Enter');
     const dialog = page.getByRole('dialog');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   InvalidEnvelopeError,
@@ -117,13 +117,13 @@ describe('`Envelope.validate`', () => {
     expect(validate).toThrow(expect.objectContaining({ header, code: 'RESERVED_HEADER' }));
   });
 
-  test('refuses each reserved name in any mix of upper and lower case', () => {
+  test('refuses each reserved name in any mix of upper and lower case', async () => {
     const cased = fc
       .array(fc.boolean(), { minLength: 8, maxLength: 8 })
       .map((upper) =>
         [...'x-clstr-'].map((letter, at) => (upper[at] ? letter.toUpperCase() : letter)).join(''),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(cased, fc.string(), (prefix, rest) => {
         fc.pre(`${prefix}${rest}` !== 'x-clstr-key');
         expect(() => made({ headers: { [prefix + rest]: '' } }).validate()).toThrow(

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ShardingError } from '../../../src/errors/sharding.ts';
 import { readFailure } from '../../../src/sharding/envelope/failure.ts';
 import { ALL } from './failure.fixtures.ts';
 
-test('any value from the wire is decoded as a ShardingError', () => {
+test('any value from the wire is decoded as a ShardingError', async () => {
   const codes = ALL.map(([{ code }]) => code);
   const failure = fc.record(
     {
@@ -16,7 +16,7 @@ test('any value from the wire is decoded as a ShardingError', () => {
     },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(failure, fc.anything()), (wire) => {
       const error = readFailure(wire);
       expect(error).toBeInstanceOf(ShardingError);

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ShardOverloadedError } from '../../../src/errors/sharding.ts';
 import { keyHandler } from '../../../src/sharding/keys/key-handler.ts';
@@ -71,7 +71,7 @@ test('for any order of requests, a key never has two handlers, and all handlers 
   });
   const steps = fc.array(step, { minLength: 1, maxLength: 50, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(steps, fc.boolean(), async (planned, closesEarly) => {
+    fc.property(steps, fc.boolean(), async (planned, closesEarly) => {
       const clock = new PatientClock();
       const alive = new Map<string, number>();
       const wait = (ms: number) => new Promise<void>((resolve) => clock.setTimeout(resolve, ms));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PerKey } from '../../../src/sharding/keys/per-key.ts';
 import { turns } from './per-key.fixtures.ts';
@@ -19,7 +19,7 @@ test('despite random cancels, the tasks of a key never overlap, keep their order
   });
   const plan = fc.array(task, { minLength: 1, maxLength: 60, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(plan, async (planned) => {
+    fc.property(plan, async (planned) => {
       const tasks = new PerKey();
       const working = new Set<string>();
       const begun: number[] = [];

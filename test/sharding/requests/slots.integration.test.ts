@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Slots } from '../../../src/sharding/requests/slots.ts';
 import { setUp } from './slots.fixtures.ts';
@@ -68,7 +68,7 @@ class Wanderer {
   }
 }
 
-test('no task waits forever, in any order of lending, parking and finishing', () => {
+test('no task waits forever, in any order of lending, parking and finishing', async () => {
   const worker = fc.record({ shard: fc.nat({ max: 2 }), endsAtOnce: fc.boolean() });
   const way = fc.constantFrom('end', 'lend', 'step aside');
   const plan = fc.record({
@@ -77,7 +77,7 @@ test('no task waits forever, in any order of lending, parking and finishing', ()
     workers: fc.array(worker, { minLength: 8, maxLength: 8 }),
     steps: fc.array(fc.record({ who: fc.nat({ max: 7 }), way }), { maxLength: 60, size: 'max' }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(plan, ({ workers, steps, ...limits }) => {
       const slots = new Slots<Wanderer>(
         { ...limits, maxWaitingRequests: 8, maxWaitingBytes: 8 },

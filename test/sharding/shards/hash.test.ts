@@ -1,5 +1,5 @@
 import { blake2b } from '@noble/hashes/blake2.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { InvalidShardCountError, UnhashableTextError } from '../../../src/errors/sharding.ts';
 import {
@@ -37,8 +37,8 @@ describe('the shard of a key', () => {
     expect(shardFromString('user-123', 0)).toBe(0);
   });
 
-  test('is exact up to the largest number of shards', () => {
-    fc.assert(
+  test('is exact up to the largest number of shards', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme' }).filter((key) => key.isWellFormed()),
         fc.integer({ min: 1, max: 2 ** 32 - 1 }),

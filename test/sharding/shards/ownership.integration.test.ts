@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   OwnershipTable,
@@ -32,9 +32,9 @@ describe('the owners of shards', () => {
     }
   });
 
-  test('do not depend on the order in which nodes join', () => {
+  test('do not depend on the order in which nodes join', async () => {
     const ids = ['node-1', 'node-2', 'node-3', ''];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(ids, { minLength: 4 }), (order) => {
         expect(ownersOf(tableOf(order, 64))).toEqual(ownersOf(tableOf(ids, 64)));
       }),
@@ -43,10 +43,10 @@ describe('the owners of shards', () => {
 });
 
 describe('when a node', () => {
-  test('joins or leaves, the incrementally updated table equals one computed from scratch', () => {
+  test('joins or leaves, the incrementally updated table equals one computed from scratch', async () => {
     const ids = ['a', 'b', 'c', 'd', '\ue000', '\u{10000}', ''];
     const steps = fc.array(fc.constantFrom(...ids), { minLength: 1, maxLength: 40, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (toggled) => {
         const table = new OwnershipTable(32, 'seed');
         const present = new Set<string>();

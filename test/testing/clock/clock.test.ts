@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
@@ -36,12 +36,12 @@ describe('the test clock', () => {
     expect(seen).toEqual(['none@0', 'none@0', ...late, ...late, 'two@2']);
   });
 
-  it('fires any set of timers in order of deadline, then of creation', () => {
+  it('fires any set of timers in order of deadline, then of creation', async () => {
     const timers = fc.array(fc.record({ at: fc.nat(20), cancelled: fc.boolean() }), {
       size: 'max',
       maxLength: 3_000,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(timers, (plan) => {
         const clock = new TestClock();
         const fired: number[] = [];

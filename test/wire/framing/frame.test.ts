@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Slab } from '../../../src/codec/slabs.ts';
 import { FRAME, type FrameError, FrameReader, frame } from '../../../src/wire/framing/frame.ts';
@@ -50,10 +50,10 @@ describe('the frame reader', () => {
     });
   });
 
-  test('gives the same frames however the bytes are split', () => {
+  test('gives the same frames however the bytes are split', async () => {
     const type = fc.constantFrom(...Object.values(FRAME));
     const frames = fc.array(fc.tuple(type, fc.uint8Array({ maxLength: 900 })), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(frames, fc.array(fc.nat(1_200), { maxLength: 40 }), (sent, cuts) => {
         const bytes = Buffer.concat(sent.map(([type, body]) => frame(type, body)));
         const bounds = [...cuts.filter((cut) => cut < bytes.length), 0, bytes.length];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Pieces, sendAhead } from '../../../src/wire/framing/pieces.ts';
 
@@ -40,9 +40,9 @@ test('an incomplete or oversized message is dropped, and does not corrupt the ne
   expect(pieces.end(3, bytes('def'))).toBe(null);
 });
 
-test('bytes of any length are reassembled unchanged', () => {
+test('bytes of any length are reassembled unchanged', async () => {
   const pieces = new Pieces(100);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.integer({ min: 1, max: 30 }), (data, max) => {
       const { at, last } = sendAhead(data, max, (from, piece) => pieces.add(from, piece.slice()));
       expect(pieces.end(at, last)).toEqual(data);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readNotice, writeNotice } from '../../../../src/sharding/carriers/mesh/notice.ts';
 
@@ -13,9 +13,9 @@ test('the notice in which a node announces its shards is run-length encoded', ()
   );
 });
 
-test('any set of shards is the same after `writeNotice` and `readNotice`', () => {
+test('any set of shards is the same after `writeNotice` and `readNotice`', async () => {
   const some = fc.uniqueArray(fc.nat({ max: 60 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(some, (given) => {
       const shards = given.sort((a, b) => a - b);
       expect(readNotice(writeNotice({ shards, services: [] }))).toEqual({ shards, services: [] });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   readAnswer,
@@ -9,7 +9,7 @@ import {
 
 const text = fc.string({ unit: 'binary', maxLength: 80 });
 
-test('any request is the same after `writeRequest` and `readRequest`', () => {
+test('any request is the same after `writeRequest` and `readRequest`', async () => {
   const frame = fc.record({
     exchange: fc.constantFrom(0, 1),
     shard: fc.constant(7),
@@ -19,7 +19,7 @@ test('any request is the same after `writeRequest` and `readRequest`', () => {
     ttlMs: fc.constantFrom(0, 0.5, 60_000, 1e12),
     timeoutMs: fc.constantFrom(0, 5_000, 2 ** 31 - 1),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(frame, (given) => {
       const read = readRequest(7, writeRequest(given), 0);
       expect({ ...read, headers: { ...read?.headers } }).toEqual({
@@ -38,14 +38,14 @@ test('a request is encoded as exactly these bytes', () => {
   );
 });
 
-test('a truncated request is rejected, and no bytes make the decoder throw', () => {
+test('a truncated request is rejected, and no bytes make the decoder throw', async () => {
   const headers = { name: 'value' };
   const common = { exchange: 1, shard: 7, type: 'Get', ttlMs: 0, timeoutMs: 5 };
   const written = writeRequest({ ...common, data: Buffer.alloc(0), headers });
   for (let length = 0; length < written.length; length += 1) {
     expect(readRequest(7, written.subarray(0, length), 0)).toBe(null);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       readRequest(7, bytes, 0);
       readAnswer(bytes);

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, test } from 'vitest';
 import { Envelope } from '../../../../src/sharding/envelope/envelope.ts';
 import { allOrFew } from '../../../support/cases.ts';
@@ -30,7 +30,7 @@ describeNats('messages above the maximum payload of NATS', () => {
       await what();
     };
     await fc.assert(
-      fc.asyncProperty(plan, async ({ sent, nearAt, farAt }) => {
+      fc.property(plan, async ({ sent, nearAt, farAt }) => {
         const { near, far, clock, dispose } = await openNatsWorld(server.url, {});
         await far.subscribeShard(7, ({ data }) => data);
         const ends = sent.map(async ({ abortAt, isNotify }) => {

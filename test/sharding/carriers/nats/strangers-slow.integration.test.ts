@@ -1,5 +1,5 @@
 import { connect, type Msg, type NatsConnection } from '@nats-io/transport-node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ShardingError } from '../../../../src/errors/sharding.ts';
 import {
@@ -44,7 +44,7 @@ describeNats('on a NATS server that is shared with other clients', () => {
       return data;
     });
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 40 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 40 }), async (bytes) => {
         // Random requests may be valid by chance.
         if (bytes[0] === 1 || bytes[0] === 2) return;
         stranger.publish('chartmesh.shard.7', bytes);
@@ -104,7 +104,7 @@ describeNats('on a NATS server that is shared with other clients', () => {
     });
     const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     await fc.assert(
-      fc.asyncProperty(plan, async ({ requests, nearAtMs, farAtMs }) => {
+      fc.property(plan, async ({ requests, nearAtMs, farAtMs }) => {
         const [near, far] = await Promise.all([
           natsTransport({ servers: server.url }),
           natsTransport({ servers: server.url, maxConcurrentHandlers: 3 }),

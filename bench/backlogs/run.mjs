@@ -44,7 +44,7 @@ async function besideDueEntities(pool) {
   const cart = await entities(cluster, defineKind({ name: 'carts', machine })).create('c');
   const medianAskMs = async (goesOn) => {
     const times = [];
-    for (const end = performance.now() + LIMIT_MS; goesOn(times) && performance.now() < end; ) {
+    for (const end = performance.now() + LIMIT_MS; goesOn(times) && performance.now() < end;) {
       // Count from the planned moment, since a blocked event loop also delays the start of an ask.
       const plannedAt = performance.now() + ASK_EVERY_MS;
       await sleep(ASK_EVERY_MS);

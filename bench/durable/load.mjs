@@ -36,7 +36,7 @@ export class Load {
   }
 
   async #call(key, until, waits) {
-    for (let askedAt = performance.now(); askedAt < until; ) {
+    for (let askedAt = performance.now(); askedAt < until;) {
       const sum = (this.#sums.get(key) ?? 0) + CENTS;
       const answer = await this.#pay(key, CENTS);
       if (answer !== sum) throw new Error(`${key}: the answer is ${answer}, not ${sum}`);

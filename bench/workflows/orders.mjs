@@ -72,7 +72,7 @@ async function run(order, callers, ms) {
 }
 
 async function call(order, until, waits) {
-  for (let startedAt = performance.now(); startedAt < until; ) {
+  for (let startedAt = performance.now(); startedAt < until;) {
     orderCount += 1;
     const key = `o-${orderCount}`;
     const result = await order(key, { customer: key.slice(-2) });

@@ -42,7 +42,7 @@ export class AskEnd {
    */
   async look() {
     let left = '';
-    for (let stable = 0; stable < STABLE_LOOKS; ) {
+    for (let stable = 0; stable < STABLE_LOOKS;) {
       const now = this.#left();
       stable = now === left ? stable + 1 : 0;
       left = now;

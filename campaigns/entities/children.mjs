@@ -174,7 +174,7 @@ function judge(parents, children) {
 
 async function contextsOf(kind) {
   const contexts = new Map();
-  for (let after; ; ) {
+  for (let after; ;) {
     const page = await kind.list({ after, limit: 1_000 }, PATIENCE);
     if (page.length === 0) return contexts;
     for (const { key, context } of page) contexts.set(key, context);

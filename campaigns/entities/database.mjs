@@ -91,7 +91,7 @@ async function dump(service) {
     );
     const factors = [];
     const polls = [];
-    for (const until = timeNow() + seconds * 1_000; timeNow() < until; ) {
+    for (const until = timeNow() + seconds * 1_000; timeNow() < until;) {
       const freshMs = await timeOf(() => passMessages(session, 'fresh'));
       factors.push((await timeOf(() => passMessages(session, 'worn'))) / freshMs);
       const query = { kind: 'worn', isParked: false, shards: [0], after: null, limit: BUSY_KEYS };

@@ -110,7 +110,7 @@ async function attempt(port, what, says, reflects) {
 
 async function toListeners(mesh, recorded) {
   const kinds = Object.entries(MIXTURES);
-  for (let tried = 0; tried < chosen.attempts; ) {
+  for (let tried = 0; tried < chosen.attempts;) {
     const salvo = [];
     for (; salvo.length < AT_ONCE && tried < chosen.attempts; tried += 1) {
       const [what, mix] = kinds[tried % kinds.length];

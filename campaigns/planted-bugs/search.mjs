@@ -50,7 +50,7 @@ export async function findBugs(bugs, campaign) {
 async function searchSeeds(bug, { seeds, play, recorded }, planted, unchanged) {
   const otherRules = new Set();
   const search = async (first, last) => {
-    for (let next = first; next <= last; ) {
+    for (let next = first; next <= last;) {
       const failure = await play(planted, [next, last], bug);
       if (failure === null) break;
       const control = await play(unchanged, [failure.seed, failure.seed], bug);

@@ -179,7 +179,7 @@ export function connectionTo(server: Server, whenHidden: 'poll' | 'stream'): Con
   }
 
   async function keepWatching(signal: AbortSignal, firstPauseMs: number): Promise<void> {
-    for (let pauseMs = firstPauseMs; ; ) {
+    for (let pauseMs = firstPauseMs; ;) {
       await pause(clock, pauseMs, signal);
       if (signal.aborted) return;
       prune();

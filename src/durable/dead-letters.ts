@@ -73,7 +73,7 @@ export function deadLetterCalls({ router }: ClusterEntities, kind: string): Dead
   const take = async (name: 'resend' | 'discard', given: unknown, options?: AskOptions) => {
     const selection = selectionIn(given);
     let total = 0;
-    for (let lastId: number | null = null; ; ) {
+    for (let lastId: number | null = null; ;) {
       const args: object = { ...selection, lastId };
       const taken = await router.query(kind, name, args, options);
       if (taken.count === 0) return total;

@@ -81,7 +81,7 @@ function signedFields(der: Buffer): readonly DerField[] {
 function fieldsIn(sequence: DerField | undefined): readonly DerField[] {
   const der = sequence?.content ?? Buffer.alloc(0);
   const fields: DerField[] = [];
-  for (let at = 0; at < der.length; ) {
+  for (let at = 0; at < der.length;) {
     const [tag = 0, first = 0] = der.subarray(at, at + 2);
     const lengthBytes = first < 0x80 ? 0 : first & 0x7f;
     const start = at + 2 + lengthBytes;

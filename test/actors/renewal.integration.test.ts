@@ -121,7 +121,7 @@ test('a flood over real sockets, with megabytes in flight, is unaffected by a se
   };
   while (!isRenewed) await flood();
   // The same amount goes over the new link while the old link is still being read.
-  for (const enough = sent + 500; sent < enough; ) await flood();
+  for (const enough = sent + 500; sent < enough;) await flood();
   // The ask waits behind 8 MB, which can take longer than the default timeout on a host under load.
   await ref.ask([sent, ''], { timeoutMs: 60_000 });
   expect(heard).toEqual(Array.from({ length: sent + 1 }, (_, n) => n));

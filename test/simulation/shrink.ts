@@ -27,7 +27,7 @@ export async function shrink(failure: Failure, maxRuns: number): Promise<Failure
   // Tries to remove the faults in groups: all, then halves, then quarters, and finally one at a
   // time.
   for (let size = best.plan.faults.length; size >= 1; size = Math.floor(size / 2)) {
-    for (let at = 0; at < best.plan.faults.length && left > 0; ) {
+    for (let at = 0; at < best.plan.faults.length && left > 0;) {
       const faults = best.plan.faults.filter((_, index) => index < at || index >= at + size);
       if (!(await isBetter({ ...best.plan, faults }))) at += size;
     }

@@ -121,7 +121,7 @@ export function stressCommands(cluster) {
     },
     stopCalls: () => caller.stop(),
     async untilCalled(more) {
-      for (const before = caller.answered; caller.answered < before + more; ) await wait(5);
+      for (const before = caller.answered; caller.answered < before + more;) await wait(5);
     },
   };
 }

@@ -75,7 +75,7 @@ const commands = {
   /** The sorted durations of asks that are made one after another. */
   async askFor(ms) {
     const times = [];
-    for (const endAt = performance.now() + ms; performance.now() < endAt; ) {
+    for (const endAt = performance.now() + ms; performance.now() < endAt;) {
       const askedAt = performance.now();
       await client.echo(tokenAt(0));
       times.push(performance.now() - askedAt);

@@ -32,7 +32,7 @@ export class Barrage {
     const startedAt = performance.now();
     let lastAt = startedAt;
     let due = 0;
-    for (let fired = 0; fired < count; ) {
+    for (let fired = 0; fired < count;) {
       const now = performance.now();
       // After a delay by other processes, the missed connections are not opened all at once.
       due = Math.min(due + ((now - lastAt) / 1_000) * perSecond, MAX_SALVO);

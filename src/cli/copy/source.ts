@@ -109,7 +109,7 @@ export class Source {
     const order = key.map((column) => `"${column}"`).join(', ');
     const size = columns.map((column) => `coalesce(length("${column}"), 0)`).join(' + ');
     const later = `where (${order}) > (${key.map((_, at) => `:k${at}`).join(', ')})`;
-    for (let after: SqliteValues | null = null; ; ) {
+    for (let after: SqliteValues | null = null; ;) {
       const rest: string = `from "${name}" ${after ? later : ''} order by ${order} limit :limit`;
       const sizes = this.#connection.all<{ size: number }>(`select ${size} as size ${rest}`, {
         ...after,

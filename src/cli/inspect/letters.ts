@@ -22,7 +22,7 @@ async function lettersOf({ guest, options }: Call, text: string) {
   const { kind, key } = text.includes('/') ? entityIn(text) : { kind: text, key: undefined };
   const calls = await entitiesOf(guest, kind);
   async function* pages(): AsyncGenerator<readonly EntityDeadLetter[]> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await calls.deadLetters({ key, after, limit: DURABLE.maxLetters }, options);
       if (page.length > 0) yield page;
       if (page.length < DURABLE.maxLetters) return;

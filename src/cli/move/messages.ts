@@ -75,7 +75,7 @@ export async function moveMessages(
     const part = { ...inboxOf(subject), where: `key <> '' and id + 0 <= ${highest}` };
     // Each page begins at the first message of a key. A cursor within the key would split the posts
     // of a transaction that commits late.
-    for (let after: readonly Value[] = []; ; ) {
+    for (let after: readonly Value[] = []; ;) {
       const rows = await pageOf(source, part, after);
       const last = rows.at(-1);
       if (last === undefined) break;

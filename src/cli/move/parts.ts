@@ -99,7 +99,7 @@ export function pageOf(database: Database, part: Part, after: readonly Value[] =
 }
 
 export async function* pagesOf(database: Database, part: Part) {
-  for (let after: readonly Value[] = []; ; ) {
+  for (let after: readonly Value[] = []; ;) {
     const rows = await pageOf(database, part, after);
     const last = rows.at(-1);
     if (last === undefined) return;

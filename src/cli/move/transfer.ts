@@ -116,7 +116,7 @@ const lastMessageIdIn = ({ database }: End) => database.read(() => database.last
 async function finishErasures({ source, subject, clock }: Transfer): Promise<void> {
   const { database, session } = source;
   const jobs = { table: 'chartmesh_erase', fixed: { ...subject }, order: ['key', 'born'] };
-  for (let idle = 0; await database.read(() => hasRows(database, jobs)); ) {
+  for (let idle = 0; await database.read(() => hasRows(database, jobs));) {
     if (idle === MAX_IDLE_CLEANS) {
       const problem = `the source does not finish erasing forgotten entities of ${preview(subject.kind)}`;
       throw new MoveError(problem, 'Look for locks on chartmesh_erase, and run the command again.');

@@ -56,7 +56,7 @@ export async function backfill(
   const { clock, random } = router;
   const call = `${randomId(random)}`;
   let start: PortionRequest['start'] = restart ? 'restart' : 'resume';
-  for (let advancedAt = clock.now(); ; ) {
+  for (let advancedAt = clock.now(); ;) {
     const sentAt = clock.now();
     const request = { feed, call, start };
     const portion: Portion = await router.query(kind, 'backfill', request, { timeoutMs, signal });

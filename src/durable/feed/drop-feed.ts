@@ -35,7 +35,7 @@ export async function dropFeed(
   drop: (request: DropRequest) => Promise<Dropped>,
 ): Promise<number> {
   let total = 0;
-  for (let after: string | null = ''; ; ) {
+  for (let after: string | null = ''; ;) {
     const dropped: Dropped = await drop({ feed, after });
     total += dropped.steps;
     if (after === null && dropped.steps < DURABLE.maxCleaned) return total;

@@ -25,7 +25,7 @@ export interface Sessions {
  */
 export async function forwardAll({ source, target }: Sessions, kind: string, clock: Clock) {
   let [count, rounds] = [0, 0];
-  for (let arrived: number | null = null; ; ) {
+  for (let arrived: number | null = null; ;) {
     const batch = await source.pack(kind, arrived, Math.floor(clock.wallNow()));
     if (batch === null) return count;
     await target.unpack(kind, batch.origin ?? source.id, batch);

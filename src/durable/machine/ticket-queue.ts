@@ -172,7 +172,7 @@ function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
  * repeats that down to a leaf. Returns the index of the leaf, which is then the empty position.
  */
 function sinkGap<T extends Queued>(heap: T[], from: number): number {
-  for (let gap = from; ; ) {
+  for (let gap = from; ;) {
     const [left, right] = [heap[2 * gap + 1], heap[2 * gap + 2]];
     if (left === undefined) return gap;
     const child = right !== undefined && precedes(right, left) ? right : left;

@@ -82,7 +82,7 @@ export class ChosenLimits {
     this.#isWriting = true;
     // The choices of one tick share a write.
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-    for (let failures = 0; this.#unwritten.size > 0 && !this.#isStopped; ) {
+    for (let failures = 0; this.#unwritten.size > 0 && !this.#isStopped;) {
       const limits = [...this.#unwritten.values()];
       // Do not report store errors here. The ledgers of these limits are in the same table, so the
       // code that writes them reports the same failure.

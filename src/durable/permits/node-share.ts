@@ -60,7 +60,7 @@ export function withinSlots(
     const most = Math.min(count, roomOf(group));
     return { group, priority, most, count: most > 0 ? 0 : 1 };
   });
-  for (let left = slots; left > 0; ) {
+  for (let left = slots; left > 0;) {
     const open = shares.filter(({ count, most }) => count < most);
     const round = open.filter(({ priority }) => priority === open[0]?.priority).slice(0, left);
     if (round.length === 0) break;

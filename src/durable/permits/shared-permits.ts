@@ -434,7 +434,7 @@ export class SharedPermits extends Permits {
   async #syncWhileChanged(): Promise<void> {
     const { clock, troubled } = this.#host;
     let isReported = false;
-    for (let failures = 0; this.#pending !== 'nothing'; ) {
+    for (let failures = 0; this.#pending !== 'nothing';) {
       // Pause if another node has asked for it, because its writes to the ledger keep losing the
       // compare-and-swap. Ignore the request while this node's writes are losing too, or both nodes
       // would pause for each other.
@@ -477,7 +477,7 @@ export class SharedPermits extends Permits {
     this.#groupCaps =
       this.#perNode === NO_LIMIT ? null : groupCapsOf(this.#id, this.#allRules, sight);
     if (!this.#isInTurn) this.#startTurn(sight, 0);
-    for (let left = this.#spare; left > 0 && this.#reuse(); ) left -= 1;
+    for (let left = this.#spare; left > 0 && this.#reuse();) left -= 1;
     this.#reportLoad();
     const report = this.#report(old, time.earliest);
     const newPause = this.#newPause;

@@ -38,7 +38,7 @@ export async function queuedCreations(host: SearchHost, kind: string, filter: Ch
   const { activity, fields, paths, olderThanMs, keyPrefix, notBefore, versionBelow } = filter;
   const others = [fields[0], paths, olderThanMs, keyPrefix, notBefore, versionBelow];
   if (activity !== 'queued' || [...others, filter.countUpTo].some((each) => each != null)) return 0;
-  for (let [sum, after] = [0, '']; ; ) {
+  for (let [sum, after] = [0, '']; ;) {
     const { waiting, reached } = await countCreations(host.store, {
       kind,
       after,

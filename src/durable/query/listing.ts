@@ -174,7 +174,7 @@ class Listing {
     const { totals } = await search(this.#host, this.#conditions, '', null, { isEnough });
     if (!isInDoubt(totals)) return sumOf(totals);
     let count = 0;
-    for (let after: string | null = ''; after !== null && count < upTo; ) {
+    for (let after: string | null = ''; after !== null && count < upTo;) {
       const { records, next } = await this.part(keyOrder(false), after, LISTS.maxPageItems);
       count += records.length;
       after = next;

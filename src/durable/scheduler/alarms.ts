@@ -134,7 +134,7 @@ export class Alarms {
     const before = this.#clock.wallNow() + HORIZON_MS;
     let last: DueEntity | undefined;
     let timers = 0;
-    for (let isComplete = false; !isComplete && !this.#isStopped; ) {
+    for (let isComplete = false; !isComplete && !this.#isStopped;) {
       await this.#waking.room('due');
       const found = await this.#store.due([...shards.values()], before, PAGE, last);
       const now = this.#clock.wallNow();

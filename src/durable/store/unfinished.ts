@@ -24,7 +24,7 @@ interface Queries {
  */
 export async function* unfinishedKeysOf(kind: string, queries: Queries) {
   const finalStates = finalStatesIn(await queries.ends((to) => stateEnds(kind, to)));
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const from: string = after;
     const keys = await queries.keys((to) => unfinishedKeys(kind, finalStates, from, to));
     for (let at = 0; at < keys.length; at += DURABLE.scanRecords) {

@@ -110,7 +110,7 @@ export class HttpRequests {
   /** Waits until no response has unsent data. Resolves to the number of those that are too late. */
   async awaitUnsent(deadline: number): Promise<number> {
     await this.#readSockets();
-    for (let wasSent = false; !this.isHurried && this.#clock.now() < deadline; ) {
+    for (let wasSent = false; !this.isHurried && this.#clock.now() < deadline;) {
       // Look twice, because a handler may still be compressing the last items.
       const isSent = this.#unsent.length === 0;
       if (isSent && wasSent) break;
@@ -135,7 +135,7 @@ export class HttpRequests {
    */
   async #stopListening(limit: number): Promise<void> {
     const traffic = this.#traffic;
-    for (let seen = 0; seen < traffic.arrivals && this.#clock.now() < limit; ) {
+    for (let seen = 0; seen < traffic.arrivals && this.#clock.now() < limit;) {
       seen = traffic.arrivals;
       await this.#readSockets();
     }

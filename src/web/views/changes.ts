@@ -52,7 +52,7 @@ function patchBetween(before: Tree, after: Tree): string {
   const align = after.type === 'array' ? byContent(before, after) : byName(before, after);
   const splices: string[] = [];
   const changes: string[] = [];
-  for (let old = 0, next = 0; old < before.parts.length || next < after.parts.length; ) {
+  for (let old = 0, next = 0; old < before.parts.length || next < after.parts.length;) {
     const from = before.parts[old];
     const to = after.parts[next];
     if (from === to && (after.type === 'array' || before.names[old] === after.names[next])) {

@@ -54,7 +54,7 @@ async function startJobs() {
   };
   /** Advances the clock, and kills the process whenever poison work has run. */
   const live = async (ms: number) => {
-    for (const end = site.sim.clock.now() + ms; site.sim.clock.now() < end; ) {
+    for (const end = site.sim.clock.now() + ms; site.sim.clock.now() < end;) {
       await site.sim.until(() => state.isDying, { withinMs: 1_000 }).catch(() => {});
       if (!state.isDying) continue;
       state.isDying = false;

@@ -105,7 +105,7 @@ function useBatches({ place, routes, batches: given }: Props, isOpen: { current:
   useEffect(() => {
     const count = async () => {
       const found: Batch[] = [];
-      for (let after: string | undefined; isOpen.current; ) {
+      for (let after: string | undefined; isOpen.current;) {
         const batch = await get<Batch>(routes[0], { ...place, after });
         found.push(batch);
         if (totalOf(found) > MAX_SELECTED) {

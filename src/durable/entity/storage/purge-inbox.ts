@@ -67,7 +67,7 @@ export async function purgeDeferred(
   { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
 ): Promise<void> {
   for (const [queue] of recordIn(record, form, new Map())?.deferred?.queued ?? []) {
-    for (let isEmpty = false; !isEmpty; ) {
+    for (let isEmpty = false; !isEmpty;) {
       const { inbox, hasMore } = await record.readDeferred(queue, DURABLE.maxEventsInWrite);
       const refusal = { at: clock.wallNow(), reason: 'forgotten', error: 'forget has removed it' };
       const refused = inbox.map(({ id }) => ({ id, ...refusal }));

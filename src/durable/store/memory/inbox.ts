@@ -141,7 +141,7 @@ export class Inbox {
     for (const [kind, { rows }] of this.#outgoing) {
       if (rows.length > 0) found.add({ kind, isParked: false, isPacked: true });
     }
-    for (let next = this.#byPosition.first(() => true); next !== undefined; ) {
+    for (let next = this.#byPosition.first(() => true); next !== undefined;) {
       const last = { kind: next.kind, isParked: next.isParked };
       found.add(last);
       next = this.#byPosition.first((each) => byKind(each, last) > 0);

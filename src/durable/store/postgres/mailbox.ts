@@ -137,7 +137,7 @@ export class PostgresMailbox implements Mailbox {
 
   async #createTable(): Promise<void> {
     const clock = this.#clock;
-    for (const untilMs = clock.now() + DURABLE.openTimeoutMs; ; ) {
+    for (const untilMs = clock.now() + DURABLE.openTimeoutMs; ;) {
       try {
         return await this.#connections.script(LINKS_SCHEMA);
       } catch (error) {

@@ -50,7 +50,7 @@ export async function* recordsIn(
     const groups = skipsFinished && tables.isUpToDate ? keysIn(connections, cluster, kind) : [null];
     for await (const keys of groups) {
       const statement = pageWith(fields, keys ? AMONG : ALL);
-      for (let after = ''; after !== keys?.at(-1); ) {
+      for (let after = ''; after !== keys?.at(-1);) {
         const values = [cluster, kind, after, ...(keys ? [textArray(keys)] : [])];
         const rows = await connections.run(statement, values, LIMIT_MS);
         const page: readonly ScannedRecord[] = rows.map(([key, body, stored]) => {

@@ -82,7 +82,7 @@ export async function prepareTables(
     if (!options.hasSchemaOption) await refusePublicTables(connections);
     await checkOtherSchemas(connections, schema, cluster, options);
   } else await checkUsable(connections);
-  for (let isDone = found?.isUpToDate; !isDone; ) {
+  for (let isDone = found?.isUpToDate; !isDone;) {
     try {
       await connections.script(await scriptFor(connections, schema));
       isDone = true;

@@ -65,7 +65,7 @@ export async function* recordsIn(
       ? unfinishedKeysOf(name.kind, { ends: query, keys: keysOf })
       : [null];
   for await (const keys of groups) {
-    for (let after = ''; after !== keys?.at(-1); ) {
+    for (let after = ''; after !== keys?.at(-1);) {
       const page = await read(() => pageAfter(after, keys));
       const last = page.at(-1);
       if (last === undefined) break;

@@ -149,7 +149,7 @@ export class ExploredNode implements RunNode {
 
   async runUntilIdle(): Promise<boolean> {
     const limit = this.#writes + EXPLORE.maxWritesPerMove;
-    for (let before = -1; before !== this.#writes || this.#crash; ) {
+    for (let before = -1; before !== this.#writes || this.#crash;) {
       if (this.#writes > limit) return false;
       before = this.#writes;
       if (this.#crash) await this.#restart(this.#crash.isLong);
@@ -234,7 +234,7 @@ export class ExploredNode implements RunNode {
   async #release(areWoken: () => boolean): Promise<void> {
     await this.#pass(WAKE_MS, areWoken);
     const limit = this.#writes + EXPLORE.maxWritesPerMove;
-    for (let before = -1; before !== this.#writes && this.#writes <= limit; ) {
+    for (let before = -1; before !== this.#writes && this.#writes <= limit;) {
       before = this.#writes;
       await this.#pass(EXPLORE.quietMs);
     }

@@ -104,7 +104,7 @@ export class BareNode implements RunNode {
     const dispatcher = this.#dispatcher;
     this.#maxWrites = dispatcher.writes + EXPLORE.maxWritesPerMove;
     await drain();
-    for (let before = -1; before !== dispatcher.writes || this.#crash; ) {
+    for (let before = -1; before !== dispatcher.writes || this.#crash;) {
       if (dispatcher.writes > this.#maxWrites) return false;
       before = dispatcher.writes;
       if (this.#crash) await this.#restart(this.#crash.isLong);

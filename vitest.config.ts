@@ -13,10 +13,7 @@ const RELEASE = ['test/{package,examples,seeds,compatibility}/**/*.test.ts'];
 const SERIAL = ['test/processes/{faults,networks}/**/*.test.ts'];
 
 /** Integration tests that mock or reset modules, and so need Vitest to load the sources. */
-const MOCKING = [
-  'test/{actors/contexts,api/copies,sharding/messages}.integration.test.ts',
-  'test/durable/store/sqlite/{connection,no-driver}.integration.test.ts',
-];
+const MOCKING = ['test/{actors/contexts,api/copies,sharding/messages}.integration.test.ts'];
 
 /**
  * Without the certificates of the machine, which Node.js and `openssl` would read at each start.

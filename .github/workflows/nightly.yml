@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The gate installs Debian's packages, and its tests create network namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 180
     strategy:

@@ -37,7 +37,6 @@ showGoals(goals);
  * resolve to the current build.
  */
 function install() {
-  if (!process.features.typescript) throw new Error('The example needs Node.js 22.18 or later');
   const { dependencies } = JSON.parse(readFileSync(new URL('package.json', EXAMPLE), 'utf8'));
   const packages = ['ai', 'zod'].map((name) => `${name}@${dependencies[name]}`);
   const dbos = '@dbos-inc/dbos-sdk';

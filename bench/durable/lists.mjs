@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Database from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import pg from 'pg';
 import { createMachine } from 'xstate';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../dist/durable/index.js';
@@ -212,7 +212,7 @@ async function onPostgres(work) {
 async function onSqlite(work) {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-lists-'));
   const file = join(folder, 'orders.db');
-  const database = new Database(file);
+  const database = new DatabaseSync(file);
   try {
     const run = (statement) => database.exec(statement);
     return await work({ store: sqliteStore(file), run, json: 'text' });

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import Database from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import pg from 'pg';
 import { postgresStore, sqliteStore } from '../../dist/durable/index.js';
 import { PostgresServer } from '../../harness/postgres-server.mjs';
@@ -50,7 +50,7 @@ async function onSqlite(measure) {
   const copy = (from, to) => {
     const numbers = `(with recursive numbers (n) as (
       select ${from} union all select n + 1 from numbers where n < ${to - 1}) select n from numbers)`;
-    const database = new Database(file);
+    const database = new DatabaseSync(file);
     for (const statement of copies(numbers, 'text')) database.exec(statement);
     database.exec('pragma wal_checkpoint(truncate)');
     database.close();

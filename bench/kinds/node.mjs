@@ -68,8 +68,7 @@ runCommands({
     const { openDatabase } = await load('parts.js');
     const clock = new TestClock();
     const cluster = createTestCluster({ clock });
-    // Before Node.js 23.9, the time includes that of V8's background threads.
-    const usage = process.threadCpuUsage ?? process.cpuUsage;
+    const usage = process.threadCpuUsage;
     const longestOf = async (ms) => {
       let longest = 0;
       for (let passed = 0; passed < ms; passed += TICK_MS) {

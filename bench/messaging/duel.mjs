@@ -66,7 +66,7 @@ function cpuSeconds() {
  * received message. `connect(info, options)` resolves to
  * `{ask(payload), send(payload), pressure()}`. Only the phase `sends` uses `send` and `pressure`.
  *
- * Before Node.js 24, V8 seldom runs a full garbage collection on a heap below 8 MB, which favours
+ * V8 collects a small heap at a lower cost than that of an application, which favours
  * small libraries. With the option `isLoaded`, both processes therefore hold many objects.
  */
 export async function duel({ serve, connect }) {

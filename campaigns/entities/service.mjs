@@ -103,7 +103,7 @@ async function crash(server) {
 
 /** Locks the SQLite file, like another program with a long write transaction. */
 async function lockFile(file) {
-  const database = await openDatabase(file);
+  const database = openDatabase(file);
   database.exec('pragma busy_timeout = 5000; begin immediate');
   await pause(LOCKED_MS);
   database.exec('rollback');

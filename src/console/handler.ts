@@ -123,7 +123,7 @@ export class ConsoleServer {
   async handle(request: Request, extra: unknown): Promise<Response> {
     const url = new URL(request.url);
     const isApi = url.pathname.startsWith(`${this.#base}/api/`);
-    // On Node.js 20, a context that `user` enters would otherwise stay with the connection.
+    // A context that `user` enters would otherwise stay with the code that called the handler.
     const routed = runContained(() => this.#route(request, url, extra));
     const response = await routed.catch((thrown: unknown) => {
       const { status, error } = failureOf(thrown, this.#shared.world.hide);

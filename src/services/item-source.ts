@@ -28,7 +28,7 @@ export function sourceOf(result: unknown): ItemSource {
     const reader = result.getReader();
     const next = async () => {
       const read = (await reader.read()) as IteratorResult<unknown>;
-      // On Node.js 20, the web stream of a file has such chunks, which cannot be sent.
+      // A web stream may have such chunks, which cannot be sent.
       return types.isArrayBuffer(read.value) ? { value: new Uint8Array(read.value) } : read;
     };
     const source = { next, close: () => reader.cancel().catch(ignore) };

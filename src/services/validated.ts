@@ -11,7 +11,6 @@ import { InvalidArgumentError } from '../errors/actors.ts';
 import { ServiceError } from '../errors/service.ts';
 import { preview } from '../errors.ts';
 import { SERVICES } from '../limits/services.ts';
-import { runContained } from '../system/no-context.ts';
 import type { ServiceCall } from './methods.ts';
 
 /** A Standard Schema, with the types of the values that it takes and returns. */
@@ -61,8 +60,7 @@ export function validated<TInput, TOutput, TReply, TMeta extends object = Record
     const result = await pending;
     // A test that calls the method directly may pass no call, or one without a signal.
     call?.signal?.throwIfAborted();
-    // Until a store is first used, Node.js 20 and 22 resume all promises in one shared context.
-    return await runContained(() => run.call(this, outputOf<TOutput>(result), call));
+    return await run.call(this, outputOf<TOutput>(result), call);
   };
 }
 

@@ -1,7 +1,7 @@
 import { performance as nodePerformance } from 'node:perf_hooks';
 import { FIXED } from '../limits.ts';
 import type { Clock } from '../ports.ts';
-import { withoutContext } from './no-context.ts';
+import { runWithoutContext } from './no-context.ts';
 
 // Captured at import, so that fake timers installed later by a test do not affect the node.
 const { setTimeout, clearTimeout, setImmediate } = globalThis;
@@ -28,12 +28,12 @@ export const systemClock: Clock = {
   unref: (timer) => {
     if (timer instanceof SystemTimer) timer.unref();
   },
-  endOfTurn: (run) => withoutContext(nextTick, run),
+  endOfTurn: (run) => runWithoutContext(nextTick, run),
   // The poll phase may queue reads for one more round; a second `setImmediate` follows them all.
   afterPoll: (run) => {
-    withoutContext(setImmediate, () => setImmediate(run));
+    runWithoutContext(setImmediate, () => setImmediate(run));
   },
-  endOfPoll: (run) => void withoutContext(setImmediate, () => run()),
+  endOfPoll: (run) => void runWithoutContext(setImmediate, () => run()),
 };
 
 /** Undefined on a runtime that does not implement `eventLoopUtilization`. */
@@ -64,10 +64,10 @@ class SystemTimer {
   #start(fire: () => void, delayMs: number): NodeJS.Timeout {
     const restMs = delayMs - FIXED.maxTimerMs;
     // Node.js truncates a fraction. Even a whole delay may fire a millisecond early.
-    if (!(restMs > 0)) return withoutContext(setTimeout, fire, Math.ceil(delayMs));
+    if (!(restMs > 0)) return runWithoutContext(setTimeout, fire, Math.ceil(delayMs));
     const goOn = () => {
       this.#handle = this.#start(fire, restMs);
     };
-    return withoutContext(setTimeout, goOn, FIXED.maxTimerMs);
+    return runWithoutContext(setTimeout, goOn, FIXED.maxTimerMs);
   }
 }

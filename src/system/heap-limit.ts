@@ -1,8 +1,8 @@
 /**
  * The limit of V8's old generation, which holds all long-lived objects. V8 reports only its sum
- * with the young generation, which `--max-old-space-size` does not shrink: that adds up to 48 MiB
- * in Node.js 20 and 22, and up to 192 MiB in Node.js 24. So a configured limit is read from its
- * source. Without one, V8 keeps the young generation to a small share of the sum.
+ * with the young generation, which `--max-old-space-size` does not shrink: that adds up to 192 MiB.
+ * So a configured limit is read from its source. Without one, V8 keeps the young generation to a
+ * small share of the sum.
  */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';

@@ -16,8 +16,7 @@ const MAX_REMEMBERED = 32;
 
 /**
  * Encodes the public key while generating the pair. A later export would lock the key, and a
- * garbage collection at that moment hangs the process (Node.js 20.20, with a hundred nodes
- * joining).
+ * garbage collection at that moment can hang the process.
  */
 export const systemKeys: Keys = {
   pair: () => {

@@ -78,7 +78,7 @@ const NO_COMMON_KIND: ReadonlySet<string> = new Set([
   'ERR_SSL_NO_SHARED_CIPHER',
   'ERR_SSL_NO_SUITABLE_SIGNATURE_ALGORITHM',
   'ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE',
-  // The same alert, as OpenSSL 3.2 and later name it: Node.js 24 has one of these.
+  // The same alert, as OpenSSL 3.2 and later name it.
   'ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE',
 ]);
 

@@ -152,7 +152,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     return { status: 200, headers: JSON_HEADERS, body: outcome };
   }
 
-  /** On Node.js 20, a context that `caller` enters would otherwise stay with the connection. */
+  /** A context that `caller` enters would otherwise stay with the code that called the handler. */
   function serve(incoming: Incoming, extra: unknown): Promise<Reply> {
     return runContained(() => replyTo(incoming, extra));
   }

@@ -186,7 +186,7 @@ export class MixedCluster {
   async query(text: string): Promise<readonly Row[]> {
     const { store } = this.#place;
     if (typeof store !== 'string') return queryPostgres(store, text);
-    const database = await openDatabase(store);
+    const database = openDatabase(store);
     try {
       database.exec('pragma busy_timeout = 30000');
       // better-sqlite3 refuses `all` for a statement that returns no rows.

@@ -136,9 +136,7 @@ describeLastRelease('programs written for release', () => {
       async (context) => {
         const { expect, onTestFinished, skip } = context;
         if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
-        // Node.js 22 prints a warning about its built-in SQLite.
-        const quiet = '--disable-warning=ExperimentalWarning';
-        const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
+        const example = new Program([join(consumer.folder, 'built', `${name}.js`)]);
         onTestFinished(() => example.dispose());
         expect(await example.exit(), example.log).toBe(0);
         // The log of `orders` reports the process that it kills, and the step that is interrupted.

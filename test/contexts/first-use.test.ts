@@ -1,4 +1,4 @@
-/** Node.js 20 and 22 track promises only once a store was used, so this needs a fresh process. */
+/** Only a fresh process has never used a store. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 

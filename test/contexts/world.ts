@@ -58,7 +58,7 @@ export class World {
   }
 }
 
-/** On Node.js 20 and 22, an enabled `AsyncLocalStorage` slows down all later test files. */
+/** Test files share a process, so the stores of the worlds are disabled after the file. */
 export function worlds(): (isRemote: boolean) => Promise<World> {
   const all: World[] = [];
   afterAll(() => {

@@ -36,7 +36,7 @@ async function run(cwd: string, ...args: readonly string[]): Promise<readonly st
 
 async function minify(folder: string, entry: string): Promise<string> {
   const outfile = join(folder, 'node_modules/chartmesh/bundle.js');
-  const external = ['better-sqlite3', 'libsql', 'pg', 'msgpackr', '@nats-io/*', 'elkjs'];
+  const external = ['pg', 'msgpackr', '@nats-io/*', 'elkjs'];
   const options = { bundle: true, minify: true, platform: 'node', format: 'esm' } as const;
   await build({ ...options, entryPoints: [join(folder, entry)], outfile, external });
   return outfile;

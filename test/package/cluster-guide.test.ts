@@ -1,5 +1,5 @@
 /** The commands of docs/cluster/ as they are written, in a project outside the checkout. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { blockOf, filesOf } from '../../harness/manual/blocks.ts';
@@ -7,13 +7,9 @@ import { describeUnless } from '../support/describe-unless.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
-import { packedTarball, ROOT } from './packed.ts';
+import { packedTarball } from './packed.ts';
 
-/** The pages ask for a Node.js that runs TypeScript. */
-const NODE = Reflect.get(process.features, 'typescript')
-  ? process.execPath
-  : join(ROOT, '.tmp/node-24/bin/node');
-const problem = existsSync(NODE) ? namespaceProblem() : 'this Node.js does not run TypeScript';
+const problem = namespaceProblem();
 
 /** Stands in for the inspector's page: prints the name and the state of each chart it receives. */
 const BROWSER = `
@@ -34,7 +30,7 @@ async function project(files: Readonly<Record<string, string>>) {
   rmSync(join(folder, 'package.json'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const terminal = new Terminal(folder);
-  terminal.env.PATH = `${terminal.env.PATH?.replace(':', `:${dirname(NODE)}:`)}`;
+  terminal.env.PATH = `${terminal.env.PATH?.replace(':', `:${dirname(process.execPath)}:`)}`;
   const tarball = packedTarball();
   const install = blockOf('docs/cluster/membership.md', 'npm init');
   await terminal.run(install.replace(/git\+\S+/, tarball.path));

@@ -95,8 +95,7 @@ export function installConsumer(
   return {
     folder,
     write,
-    // Node 20 warns that `require` of an ES module is experimental; that is not our output.
-    node: (file, ...options) => run('--disable-warning=ExperimentalWarning', ...options, file),
+    node: (file, ...options) => run(...options, file),
     bundle: (file, into, external) => {
       buildSync({
         ...{ absWorkingDir: folder, entryPoints: [file], outfile: into, external: [...external] },

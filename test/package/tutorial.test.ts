@@ -1,5 +1,5 @@
 /** The README's program and the tutorial as they are written, in a project outside the checkout. */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../harness/manual/blocks.ts';
@@ -7,7 +7,7 @@ import { describeUnless } from '../support/describe-unless.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
-import { packedTarball, ROOT } from './packed.ts';
+import { packedTarball } from './packed.ts';
 import { cloneOfSources } from './sources.ts';
 
 const steps = {
@@ -32,11 +32,7 @@ const steps = {
   runTest: blockOf('docs/start/tutorial.md', 'node --test'),
 };
 
-/** The tutorial asks for a Node.js that runs TypeScript. */
-const NODE = Reflect.get(process.features, 'typescript')
-  ? process.execPath
-  : join(ROOT, '.tmp/node-24/bin/node');
-const problem = existsSync(NODE) ? namespaceProblem() : 'this Node.js does not run TypeScript';
+const problem = namespaceProblem();
 
 const SOURCES = {
   tarball: () => {
@@ -64,7 +60,7 @@ describeUnless(problem, 'the tutorial and the first programs of the manual', () 
     rmSync(join(folder, 'package.json'));
     const terminalIn = (cwd: string) => {
       const terminal = new Terminal(cwd);
-      terminal.env.PATH = `${dirname(NODE)}:${terminal.env.PATH}`;
+      terminal.env.PATH = `${dirname(process.execPath)}:${terminal.env.PATH}`;
       return terminal;
     };
     const terminal = terminalIn(folder);

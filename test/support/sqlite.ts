@@ -1,25 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { describe, onTestFinished } from 'vitest';
 import type { EntityStore, StoreSession } from '../../src/durable/store/entity-store.ts';
-import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { listByFind } from '../durable/store/list.ts';
-import { describeUnless } from './describe-unless.ts';
 
-const problem = await openDatabase(':memory:').then(
-  (database) => void database.close(),
-  (error: Error) => error,
-);
-
-/** The error thrown when neither Node.js nor a package provides SQLite. */
-const missingSqlite = problem ?? null;
-
-/** Without SQLite, skips the tests and prints the reason. In CI they fail instead. */
-export function describeSqlite(name: string, tests: () => void): void {
-  describeUnless(missingSqlite?.message ?? null, name, tests);
-}
+export const describeSqlite = describe;
 
 /** The path of a file in a new folder, which is removed after the test. */
 export function newFile(): string {

@@ -1,6 +1,5 @@
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { areProgramsRequired, describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
 
 /** Prints the limit of a node's ports, and the limit that V8 reports, in MiB. */
@@ -40,22 +39,12 @@ test.each([
 
 const PERCENTAGE = '--max-old-space-size-percentage';
 
-describeUnless(
-  process.allowedNodeEnvironmentFlags.has(PERCENTAGE)
-    ? null
-    : `Node.js ${process.version} has no flag ${PERCENTAGE}`,
-  'the flag --max-old-space-size-percentage',
-  () => {
-    test('takes precedence over --max-old-space-size in `heapLimitBytes`', async () => {
-      const flags = [`${PERCENTAGE}=10`, '--max-old-space-size=64'];
-      const { own, reported } = await limitsOf([...flags, '--max-semi-space-size=16']);
-      // The young generation is three semi-spaces, and Node.js rounds down to whole MiB.
-      expect(reported - Math.floor(own)).toBe(48);
-    });
-  },
-  // The gate runs on Node.js 24. Its step `runtimes` also uses releases without the flag.
-  { mustRun: areProgramsRequired && Number.parseInt(process.versions.node, 10) >= 24 },
-);
+test('`--max-old-space-size-percentage` takes precedence over --max-old-space-size in `heapLimitBytes`', async () => {
+  const flags = [`${PERCENTAGE}=10`, '--max-old-space-size=64'];
+  const { own, reported } = await limitsOf([...flags, '--max-semi-space-size=16']);
+  // The young generation is three semi-spaces, and Node.js rounds down to whole MiB.
+  expect(reported - Math.floor(own)).toBe(48);
+});
 
 test.each([
   ['no limit is set', PRINT],

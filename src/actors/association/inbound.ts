@@ -179,7 +179,7 @@ export class Inbound implements DataReceiver {
   }
 
   #dispatch(body: Bytes): string | null {
-    // On Node.js 20, a socket would keep an async context that a handler has entered.
+    // The next message of this read must not see an async context that a handler has entered.
     return runWithoutContext(() => this.association.receive(body));
   }
 

@@ -15,11 +15,11 @@ import { noFaults } from '../../system/faults.ts';
 import { canCollect, systemHeap } from '../../system/heap.ts';
 import { heapLimitBytes } from '../../system/heap-limit.ts';
 import { systemKeys } from '../../system/keys.ts';
-import { withoutContext } from '../../system/no-context.ts';
+import { runWithoutContext } from '../../system/no-context.ts';
 import { printToStderr, warnProcess } from '../../system/output.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
-import { runtimeOf, tlsProblem } from '../../system/runtime.ts';
+import { runtimeOf, tlsProblem, versionProblem } from '../../system/runtime.ts';
 import { stopOnSignals } from '../../system/signals.ts';
 import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
@@ -96,8 +96,8 @@ const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, do
 function contextFree<TNetwork extends Network>(network: TNetwork): TNetwork {
   return {
     ...network,
-    dial: (...args) => withoutContext(network.dial, ...args),
-    listen: (...args) => withoutContext(network.listen, ...args),
+    dial: (...args) => runWithoutContext(network.dial, ...args),
+    listen: (...args) => runWithoutContext(network.listen, ...args),
   };
 }
 
@@ -111,9 +111,15 @@ function secureNetwork(tls: TlsSettings): SecureNetwork {
   return contextFree(tlsNetwork(tls));
 }
 
-/** The ports of a real node. Without `actors`, the node gets a new behavior registry. */
+/**
+ * The ports of a real node. Without `actors`, the node gets a new behavior registry.
+ *
+ * @throws InvalidClusterConfigError on a runtime that is too old
+ */
 export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
-  // Bun 1.3 takes the option `onread`, but does not fill the buffer.
+  const problem = versionProblem(runtime);
+  if (problem !== null) throw new InvalidClusterConfigError(problem);
+  // Bun may accept the option `onread` without filling the buffer.
   const network = contextFree(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
   return {
     actors,

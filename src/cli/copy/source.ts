@@ -1,7 +1,7 @@
 /** The SQLite file of a stopped cluster, locked against nodes while it is read. */
 import { FIXED_LEASE_MS, leaseMsOf } from '../../durable/ownership/lease.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
-import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver.ts';
+import type { SqliteValues } from '../../durable/store/sqlite/driver.ts';
 import { openFailureOf } from '../../durable/store/sqlite/failure.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
 import { DURABLE } from '../../limits/durable.ts';
@@ -41,11 +41,10 @@ export class Source {
    * @throws CopyError while a node runs; StoreError
    */
   static async open(path: string, clock: Clock): Promise<Source> {
-    const driver = await loadDriver();
     const patiently = <T>(work: () => T) => retryWhileBusy(clock, work, DURABLE.openTimeoutMs);
     let opened: Connection | undefined;
     try {
-      const connection = await patiently(() => Connection.open(driver, path));
+      const connection = Connection.open(path);
       opened = connection;
       const before = await patiently(() => signsOfLife(connection));
       const checkSilence = () => {
@@ -93,8 +92,7 @@ export class Source {
    */
   get lastMessageId(): number {
     if (this.storeId === null) return 0;
-    const { schema } = this.#connection;
-    const last = `select seq from ${schema}.sqlite_sequence where name = 'chartmesh_inbox'`;
+    const last = `select seq from sqlite_sequence where name = 'chartmesh_inbox'`;
     return this.#connection.all<{ seq: number }>(last)[0]?.seq ?? 0;
   }
 
@@ -153,13 +151,10 @@ function release(connection: Connection | undefined): void {
  * application.
  */
 export function tablesIn(connection: Connection): readonly SourceTable[] {
-  const { schema } = connection;
-  const named = `select name from ${schema}.sqlite_schema
+  const named = `select name from sqlite_schema
     where type = 'table' and name glob 'chartmesh_*' and name not glob '*[^a-z0-9_]*' order by name`;
   return connection.all<{ name: string }>(named).map(({ name }) => {
-    const columns = connection.all<{ name: string; pk: number }>(
-      `pragma ${schema}.table_info(${name})`,
-    );
+    const columns = connection.all<{ name: string; pk: number }>(`pragma table_info(${name})`);
     const key = columns.filter(({ pk }) => pk > 0).sort((a, b) => a.pk - b.pk);
     return { name, columns: columns.map((each) => each.name), key: key.map((each) => each.name) };
   });

@@ -4,7 +4,6 @@
  */
 import { Checkpoints } from '../../durable/store/sqlite/checkpoints.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
-import { loadDriver } from '../../durable/store/sqlite/driver.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
@@ -21,15 +20,14 @@ export class SqliteDatabase implements Database {
   private constructor(connection: Connection, clock: Clock) {
     this.#connection = connection;
     this.#clock = clock;
-    connection.exec(`pragma busy_timeout = 0; pragma ${connection.schema}.synchronous = full`);
+    connection.exec(`pragma busy_timeout = 0; pragma main.synchronous = full`);
     this.#tables = tablesIn(connection);
     this.#checkpoints = new Checkpoints(connection);
   }
 
   static async use<T>(path: string, clock: Clock, use: (database: Database) => Promise<T>) {
-    const driver = await loadDriver();
     const patiently = <R>(work: () => R) => retryWhileBusy(clock, work, DURABLE.openTimeoutMs);
-    const connection = await patiently(() => Connection.open(driver, path));
+    const connection = Connection.open(path);
     try {
       const database = await patiently(() => new SqliteDatabase(connection, clock));
       return await use(database).finally(() => database.#checkpoints.close());
@@ -69,8 +67,9 @@ export class SqliteDatabase implements Database {
   }
 
   async lastMessageId(): Promise<number> {
-    const sequences = `${this.#connection.schema}.sqlite_sequence`;
-    const [row] = await this.query(`select seq from ${sequences} where name = 'chartmesh_inbox'`);
+    const [row] = await this.query(
+      `select seq from sqlite_sequence where name = 'chartmesh_inbox'`,
+    );
     return Number(row?.seq ?? 0);
   }
 

@@ -27,8 +27,6 @@ export async function whileLocking<Result>(
     return await context.run(locking, work);
   } finally {
     running.delete(locking);
-    // On Node.js 20 and 22, an enabled AsyncLocalStorage slows down every promise of the process.
-    if (running.size === 0) context.disable();
   }
 }
 

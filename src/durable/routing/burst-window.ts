@@ -17,7 +17,6 @@ import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { atMost } from '../../support/timers.ts';
-import { Deferred } from '../support/deferred.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
 
 /**
@@ -105,13 +104,13 @@ class Lane implements Progress {
 
 interface Held {
   readonly call: BurstCall;
-  readonly outcome: Deferred<void>;
+  readonly outcome: PromiseWithResolvers<void>;
   lane: Lane;
   /**
    * Resolves when the call has ended. `drained` creates it when needed. Waiting on `outcome`
    * instead would mark a rejection as handled, even if the application ignores it.
    */
-  settled: Deferred<void> | null;
+  settled: PromiseWithResolvers<void> | null;
 }
 
 export class BurstWindow {
@@ -168,7 +167,7 @@ export class BurstWindow {
   }
 
   async #drain(calls: readonly Held[]): Promise<void> {
-    for (const held of calls) held.settled ??= new Deferred();
+    for (const held of calls) held.settled ??= Promise.withResolvers();
     const all = Promise.all(calls.map(({ settled }) => settled?.promise));
     const until = this.#clock.now() + DRAIN.maxMs;
     let [pending, idleChecks] = [calls, 0];
@@ -204,7 +203,7 @@ export class BurstWindow {
     const limit = DURABLE.maxOpenRequests;
     if (this.#delayed.size + WINDOW >= limit)
       return Promise.reject(call.failure('overloaded', new RangeError(`the limit is ${limit}`)));
-    const held: Held = { call, lane, outcome: new Deferred(), settled: null };
+    const held: Held = { call, lane, outcome: Promise.withResolvers(), settled: null };
     this.#delayed.add(held);
     this.#waiting.set(entity, (this.#waiting.get(entity) ?? new Set<Held>()).add(held));
     this.#enqueue(held, lane);

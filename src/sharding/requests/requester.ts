@@ -178,8 +178,6 @@ export class Requester {
       throw refusal;
     }
     this.#deadlines.expect(deadline);
-    // Each signal gets a listener. Behind `AbortSignal.any`, Node.js 20 may collect the signal of
-    // `AbortSignal.timeout` before it fires.
     const detachOwn = signal && this.#cancelOn(signal, exchange);
     const detachHandler = within && this.#cancelOn(within.signal, exchange);
     if (detachOwn || detachHandler) {

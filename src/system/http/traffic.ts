@@ -202,7 +202,6 @@ export class HttpTraffic {
       this.#http1Servers.delete(server);
     };
     events.prependListener('secureConnection', this.#onSecure);
-    // Node.js 20 has no channel for the requests of HTTP/2.
     events.prependListener('stream', this.#onStream);
     events.on('close', forget);
     this.servers.set(server, forget);

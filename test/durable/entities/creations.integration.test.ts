@@ -109,7 +109,7 @@ function testRealStore(open: () => Promise<Database>): void {
 describeSqlite('creations in a SQLite store', () =>
   testRealStore(async () => {
     const file = newFile();
-    const tx = await openDatabase(file);
+    const tx = openDatabase(file);
     onTestFinished(() => void tx.close());
     return { store: sqliteStore(file), tx, run: (sql) => tx.exec(sql) };
   }),

@@ -4,7 +4,6 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { defineKind } from '../../../src/durable/index.ts';
-import { Deferred } from '../../../src/durable/support/deferred.ts';
 import { step } from '../../../src/machine.ts';
 import { telemetry } from '../../../src/telemetry/index.ts';
 import { Collected } from '../../support/telemetry.ts';
@@ -14,7 +13,7 @@ import { KindNode, machineWith } from './kind-node.ts';
 /** One step runs at a time, and none ends before `release`. */
 async function start(initial: 'printing' | 'paused') {
   const ran: unknown[] = [];
-  const gate = new Deferred<void>();
+  const gate = Promise.withResolvers<void>();
   const print = step(({ input }) => gate.promise.then(() => ran.push(input)), {
     concurrency: 1,
     timeoutMs: 600_000,

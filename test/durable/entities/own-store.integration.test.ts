@@ -30,7 +30,7 @@ async function depot() {
   const parcels = entities(node.cluster, parcelKind, { store });
   await parcels.create('p');
   const open = async (file: string) => {
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     return database;
   };

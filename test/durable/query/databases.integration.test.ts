@@ -93,7 +93,7 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
 describeSqlite('with SQLite', () => {
   test('lists find an entity of format 1, and a filter by index fails as outdated until `migrateAll` has run', async () => {
     const file = newFile();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec(`pragma busy_timeout = 5000; ${oldTables('sqlite')}`);
     await expectLists(sqliteStore(file), {

@@ -82,7 +82,7 @@ describeSqlite('a `keyPrefix` filter in SQLite', () => {
   test('bounds each scan of keys at both ends', async () => {
     const file = newFile();
     const session = await ownerOf(sqliteStore(file));
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec(fill('shop', 'text'));
     const all = vi.spyOn(Connection.prototype, 'all');

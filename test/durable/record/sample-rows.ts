@@ -42,7 +42,7 @@ export function testSample(
       const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const file = join(folder, 'sample.db');
-      const database = await openDatabase(file);
+      const database = openDatabase(file);
       database.exec(stored('format-2/sqlite.sql'));
       for (const { table, row } of rows) {
         const columns = Object.keys(row);

@@ -27,7 +27,7 @@ describeSqlite('the stored sample of a shortened retention', () => {
     const file = newFile();
     const store = await sqliteStore(file).open('default', systemClock);
     onTestFinished(() => store.close());
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     const insert = database.prepare(`insert into chartmesh_history
       values ('default', :kind, :key, 0, 0, :at, cast(:body as blob))`);
     for (const row of JSON.parse(readFileSync(SAMPLE, 'utf8'))) insert.run(row);

@@ -25,7 +25,7 @@ export function runFiles(
 
 const compiledName = (name: string) => name.replace(/\.tsx?$/, '.js');
 
-/** Node.js 20 cannot strip types, so each TypeScript file gets a `.js` file beside it. */
+/** Node.js cannot run JSX, so each TypeScript file gets a `.js` file beside it. */
 function compiled(files: Record<string, string>): Record<string, string> {
   const sources = Object.entries(files).filter(([name]) => /\.tsx?$/.test(name));
   return Object.fromEntries(

@@ -46,7 +46,7 @@ async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }
 describeSqlite('with SQLite', () => {
   test('a step that blocks the event loop for less than `leaseMs` is not taken over, and runs once', async () => {
     const { blocked, rival, folder, release } = await startBlocked({ leaseMs: 120_000 });
-    const database = await openDatabase(join(folder, 'exports.db'));
+    const database = openDatabase(join(folder, 'exports.db'));
     onTestFinished(() => void database.close());
     database.exec('pragma busy_timeout = 30000');
     // Wait for twelve lease renewals of the second node. They take longer than the default lease,

@@ -33,7 +33,7 @@ async function serve(store: EntityStore) {
 }
 
 async function runIn(file: string, script: string): Promise<void> {
-  const database = await openDatabase(file);
+  const database = openDatabase(file);
   database.exec(script);
   database.close();
 }

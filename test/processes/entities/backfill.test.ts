@@ -181,14 +181,14 @@ describeSqlite('on SQLite', () => {
   inEachStore(async () => sqliteStore(newFile()));
 
   test('the store refuses backfill entries for a kind that is being moved to another database', async () => {
-    const database = await openDatabase(newFile());
+    const database = openDatabase(newFile());
     onTestFinished(() => void database.close());
     await expectFencedByMove(sqliteStore(database), (text) => database.exec(text));
   });
 
   test('a backfill resumes without duplicates after kill -9 in the middle of a page, and reports a damaged record', async () => {
     const file = newFile();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec('pragma busy_timeout = 10000; pragma journal_mode = wal');
     await expectResumed(file, async (text) => {

@@ -491,7 +491,7 @@ describePostgres('feeds on PostgreSQL', () => {
 describeSqlite('feeds on SQLite', () => {
   const open = async (isShared = false) => {
     const file = newFile();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     const sql = async (text: string) => {
       if (!text.startsWith('select')) return [database.exec(text)];

@@ -74,7 +74,7 @@ describePostgres('on PostgreSQL', () => {
 describeSqlite('on SQLite', () => {
   async function open() {
     const file = newFile();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec('pragma busy_timeout = 10000; pragma journal_mode = wal');
     database.exec('create table sales (n integer primary key, key text, seq integer)');

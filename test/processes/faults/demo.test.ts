@@ -3,7 +3,6 @@ import { afterEach, expect, test } from 'vitest';
 import { cookieAt } from '../../cli/page/serving.ts';
 import { Program } from '../../support/program.ts';
 import { measure } from '../../support/timing.ts';
-import { ONLY_LIBSQL } from '../../support/without-sqlite.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const programs: Program[] = [];
@@ -47,7 +46,7 @@ test('the demo shows an order that ships after its node is killed, the return of
 });
 
 test('with an old SQLite the demo prints no warning', async () => {
-  const demo = run(['scripts/demo.mjs'], ONLY_LIBSQL);
+  const demo = run(['scripts/demo.mjs']);
   expect(await demo.exit(), demo.log).toBe(0);
   expect(demo.stderr).toBe('');
   expect(Math.max(...demo.stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
@@ -70,7 +69,7 @@ test('with --transitions the demo also prints each transition', async () => {
 const DURABLE =
   'with %s, an order completes after a kill, using only the packages of `npm install`';
 test.each(['--durable'])(DURABLE, async (option) => {
-  const demo = run(['scripts/demo.mjs', option], ONLY_LIBSQL);
+  const demo = run(['scripts/demo.mjs', option]);
   expect(await demo.exit(), demo.log).toBe(0);
   expect(demo.stderr).toMatch(
     /^chartmesh \[NODE_DOWN] node down: service@[^\n]*\nchartmesh \[STEP_FAILED_INTERRUPTED] entity orders\/o-17: [^\n]*\n$/,

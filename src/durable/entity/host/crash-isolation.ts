@@ -11,7 +11,6 @@
  */
 import type { Clock, Timer } from '../../../ports.ts';
 import type { Crash } from '../../executor/logic/effects.ts';
-import { Deferred } from '../../support/deferred.ts';
 
 /**
  * How many suspects (entities whose work may have crashed a process) may run together. The index is
@@ -52,7 +51,7 @@ function longestPauseMs(crashes: number): number {
 
 interface Slot {
   readonly share: number;
-  readonly admitted: Deferred<void>;
+  readonly admitted: PromiseWithResolvers<void>;
 }
 
 /**
@@ -224,7 +223,7 @@ export class CrashCounter {
     onFirstWaiter: () => void,
   ): Promise<void> {
     const before = this.deaths;
-    const slot = { share: 1 / (GROUP_SIZES[before] ?? 1), admitted: new Deferred<void>() };
+    const slot = { share: 1 / (GROUP_SIZES[before] ?? 1), admitted: Promise.withResolvers<void>() };
     this.clear();
     this.#slot = slot;
     this.#arrivalMs = this.#clock.now();

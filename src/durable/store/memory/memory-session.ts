@@ -1,7 +1,6 @@
 import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock, Mailbox } from '../../../ports.ts';
-import { Deferred } from '../../support/deferred.ts';
 import { isLarge, PendingLimiter } from '../batch-queue.ts';
 import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';
 import type { FeedTransaction } from '../feed-session.ts';
@@ -148,7 +147,7 @@ export class MemorySession extends TableSession {
     if (this.#isClosed) return rejected('closed');
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
-    const statement = { run, limitMs, reply: new Deferred<unknown>() };
+    const statement = { run, limitMs, reply: Promise.withResolvers<unknown>() };
     // Queue the statement; running it resolves `reply`. If `disconnect` rejects `reply` first, the
     // statement still runs, and its result is ignored.
     if (fate !== null || !this.#server.isReachable()) this.#runWithFault(statement, fate ?? {});
@@ -189,7 +188,7 @@ export class MemorySession extends TableSession {
 interface Statement {
   readonly run: (tables: MemoryTables) => unknown;
   readonly limitMs: number;
-  readonly reply: Deferred<unknown>;
+  readonly reply: PromiseWithResolvers<unknown>;
 }
 
 function rejected(reason: StoreErrorReason): Promise<never> {

@@ -51,7 +51,7 @@ export class Checkpoints {
     // An application that has turned its own checkpoints off gets none from the store either.
     if (!this.#needsLock || (connection.isShared && !this.#isManual)) return connection;
     // SQLite truncates the WAL to this limit at each reset, so a larger file needs a checkpoint.
-    connection.exec(`pragma ${connection.schema}.journal_size_limit = ${WAL_BYTES};
+    connection.exec(`pragma main.journal_size_limit = ${WAL_BYTES};
       pragma wal_autocheckpoint = ${connection.isShared ? SPARE_PAGES : 0}`);
     return connection;
   }

@@ -1,12 +1,11 @@
 import { isAnyArrayBuffer } from 'node:util/types';
 import { LRUCache } from 'lru-cache';
-import type { Driver, SqliteDatabase, SqliteStatement, SqliteValues } from './driver.ts';
-
-/**
- * The value to bind for an empty blob. It is a zero-length view of a one-byte buffer, because on
- * Node.js 22, `node:sqlite` binds `new Uint8Array(0)` as null.
- */
-const NO_BYTES = new Uint8Array(1).subarray(1);
+import {
+  openDatabase,
+  type SqliteDatabase,
+  type SqliteStatement,
+  type SqliteValues,
+} from './driver.ts';
 
 /**
  * Size of the prepared statement cache. All statements of the store fit; the limit exists because
@@ -14,17 +13,8 @@ const NO_BYTES = new Uint8Array(1).subarray(1);
  */
 const MAX_PREPARED = 200;
 
-export function blobOf(bytes: Uint8Array | null): Uint8Array | null {
-  return bytes?.length === 0 ? NO_BYTES : bytes;
-}
-
 /** Wraps a database to hide the differences between drivers, and caches prepared statements. */
 export class Connection {
-  /**
-   * The schema name of the database file on this connection: `main`, or `entities` if the file is
-   * attached (see `open`). Pragmas and `create` statements need it as a prefix.
-   */
-  readonly schema: string;
   /**
    * True if the application opened the database. The application then shares the connection with
    * the store, and is responsible for closing it.
@@ -33,29 +23,17 @@ export class Connection {
   readonly #database: SqliteDatabase;
   readonly #prepared = new LRUCache<string, SqliteStatement>({ max: MAX_PREPARED });
 
-  private constructor(database: SqliteDatabase, schema: string, isShared: boolean) {
+  private constructor(database: SqliteDatabase, isShared: boolean) {
     this.#database = database;
-    this.schema = schema;
     this.isShared = isShared;
   }
 
   static share(database: SqliteDatabase): Connection {
-    return new Connection(database, 'main', true);
+    return new Connection(database, true);
   }
 
-  static open({ name, Database }: Driver, file: string): Connection {
-    if (name !== 'libsql') return new Connection(new Database(file), 'main', false);
-    // `libsql` keeps its main file open even after `close`, until all statements have been
-    // garbage-collected. So use an in-memory main database and attach the file to it: `detach`
-    // closes an attached file immediately.
-    const connection = new Connection(new Database(':memory:'), 'entities', false);
-    try {
-      connection.run('attach :file as entities', { file });
-    } catch (error) {
-      connection.#database.close();
-      throw error;
-    }
-    return connection;
+  static open(file: string): Connection {
+    return new Connection(openDatabase(file), false);
   }
 
   /**
@@ -66,7 +44,7 @@ export class Connection {
     const { file } = this;
     if (file === '') return this;
     const database: SqliteDatabase = Reflect.construct(this.#database.constructor, [file]);
-    const second = new Connection(database, 'main', false);
+    const second = new Connection(database, false);
     try {
       second.exec(`pragma busy_timeout = 0; pragma foreign_keys = ${this.pragma('foreign_keys')}`);
       second.exec('pragma synchronous = normal; pragma checkpoint_fullfsync = on');
@@ -100,24 +78,19 @@ export class Connection {
 
   /** Returns the current value of a pragma. */
   pragma(name: string): unknown {
-    const [row = {}] = this.all<object>(`pragma ${this.schema}.${name}`);
+    const [row = {}] = this.all<object>(`pragma main.${name}`);
     return Object.values(row)[0];
   }
 
   /** The path of the file, with symbolic links resolved. Empty for an in-memory database. */
   get file(): string {
     const files = this.all<{ name: string; file: string }>('pragma database_list');
-    return files.find(({ name }) => name === this.schema)?.file ?? '';
+    return files.find(({ name }) => name === 'main')?.file ?? '';
   }
 
   /** Closes the database, unless it is shared with the application. */
   close(): void {
-    if (this.isShared) return;
-    try {
-      if (this.schema !== 'main') this.exec(`detach ${this.schema}`);
-    } finally {
-      this.#database.close();
-    }
+    if (!this.isShared) this.#database.close();
   }
 
   #prepare(text: string): SqliteStatement {

@@ -3,7 +3,6 @@ import { BACKFILLS } from '../../../limits/transitions.ts';
 import { BACKFILL, type BackfillPage, type BackfillRecord } from '../backfill-session.ts';
 import { firstRows } from '../first-rows.ts';
 import { isUnmoved } from '../move-marks.ts';
-import { blobOf } from './connection.ts';
 import { SEND, STORE_RECEIPT } from './sql.ts';
 import type { Statements } from './statements.ts';
 
@@ -32,12 +31,12 @@ export function backfillPage(statements: Statements, page: BackfillPage): boolea
     statements.all<BackfillRecord>(RECORDS, { kind, after, limit: rows.length }),
   );
   for (const { key, shard, body } of entries) {
-    statements.run(SEND, { kind: queue, key, shard, once: null, event: null, body: blobOf(body) });
+    statements.run(SEND, { kind: queue, key, shard, once: null, event: null, body });
   }
   statements.run(STORE_RECEIPT, {
     ...name,
     ...progress,
-    answer: blobOf(progress.answer),
+    answer: progress.answer,
     born: null,
   });
   return true;

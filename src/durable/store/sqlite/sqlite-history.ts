@@ -10,7 +10,6 @@ import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
 import type { CleanTally } from '../retention-session.ts';
 import { direction } from '../search-sql.ts';
-import { blobOf } from './connection.ts';
 import type { Statements } from './statements.ts';
 
 const ADD = `
@@ -52,7 +51,7 @@ export class SqliteHistory {
   }
 
   add(kind: string, key: string, born: number, { seq, at, body }: HistoryRow): void {
-    this.#statements.run(ADD, { kind, key, born, seq, at, body: blobOf(body) });
+    this.#statements.run(ADD, { kind, key, born, seq, at, body });
   }
 
   /**

@@ -11,7 +11,6 @@ import type {
   WriteRequest,
 } from '../entity-store.ts';
 import { firstMessages, walkInbox } from '../inbox-pages.ts';
-import { blobOf } from './connection.ts';
 import * as sql from './sql.ts';
 import type { Statements } from './statements.ts';
 
@@ -52,7 +51,7 @@ export class SqliteInbox {
     { shard, key, once, body }: Omit<RelayRow, 'event'>,
     event: string | null,
   ): void {
-    this.#statements.run(sql.SEND, { kind, shard, key, once, event, body: blobOf(body) });
+    this.#statements.run(sql.SEND, { kind, shard, key, once, event, body });
   }
 
   /**

@@ -9,8 +9,8 @@ import type { Statements } from './statements.ts';
 
 const TABLE = 'chartmesh_limit';
 
-const create = (schema: string) => `
-create table if not exists ${schema}.${TABLE} (
+const CREATE = `
+create table if not exists ${TABLE} (
   cluster text not null, name text not null, tag integer not null, body blob not null,
   primary key (cluster, name)
 )`;
@@ -41,7 +41,7 @@ export class SqliteLimits {
 
   swap(swap: LimitSwap): LimitRow {
     const connection = this.#connection;
-    if (!hasTable(connection, TABLE)) connection.exec(create(connection.schema));
+    if (!hasTable(connection, TABLE)) connection.exec(CREATE);
     this.#statements.run(SWAP, { ...swap });
     return this.read(swap.name);
   }

@@ -51,7 +51,7 @@ import {
   type VersionQuery,
 } from '../statistics.ts';
 import type { Tables } from '../table-session.ts';
-import { blobOf, type Connection } from './connection.ts';
+import type { Connection } from './connection.ts';
 import * as sql from './sql.ts';
 import { backfillPage } from './sqlite-backfill.ts';
 import * as feeds from './sqlite-feeds.ts';
@@ -210,7 +210,7 @@ export class SqliteTables implements Tables {
         id,
         print,
         until,
-        answer: blobOf(answer),
+        answer,
         born,
       });
     }
@@ -259,7 +259,7 @@ export class SqliteTables implements Tables {
       attempts,
       feeds: columns.feeds ?? null,
       fields: columns.fields ? JSON.stringify(columns.fields) : null,
-      body: blobOf(body),
+      body,
     };
     if (was === null) return this.#statements.run(sql.INSERT, values) > 0;
     return this.#statements.run(sql.UPDATE, { ...values, was }) > 0;

@@ -53,7 +53,7 @@ export class WalFile {
     // `synchronous = normal`, SQLite flushes only at a checkpoint, before it reuses the WAL. A
     // connection that the application has opened (`isShared`) keeps its own setting. On macOS, the
     // flush of a checkpoint reaches the disk only with `checkpoint_fullfsync`.
-    if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
+    if (!connection.isShared) connection.exec(`pragma main.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
   }

@@ -102,7 +102,7 @@ describeSqlite('the SQLite store', () => {
     timeout: FILL_MS,
   }, async () => {
     const file = newFile();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     await (await sqliteStore(file).open('shop', systemClock)).close();
     database.exec(FILL);

@@ -11,14 +11,13 @@ import { newRecord } from '../contract.ts';
 const Database = createRequire(import.meta.url)('libsql');
 const MB = 2 ** 20;
 
+/** Opens the file with `libsql`, whose SQLite has the bug. */
 function open(file: string, isShared = false): Connection {
-  const connection = isShared
-    ? Connection.share(new Database(file))
-    : Connection.open({ name: 'libsql', Database }, file);
+  const first = Connection.share(new Database(file));
+  const connection = isShared ? first : first.second();
   onTestFinished(() => connection.close());
-  const { schema } = connection;
-  connection.exec(`pragma ${schema}.journal_mode = wal; pragma ${schema}.synchronous = off;
-    create table if not exists ${schema}.filler (bytes)`);
+  connection.exec(`pragma journal_mode = wal; pragma synchronous = off;
+    create table if not exists filler (bytes)`);
   return connection;
 }
 

@@ -6,6 +6,6 @@ import { storeContract } from '../contract.ts';
 
 describeSqlite('the store on a database in memory', () => {
   describe('passes the store contract:', () => {
-    storeContract(async () => sqliteStore(await openDatabase(':memory:')));
+    storeContract(async () => sqliteStore(openDatabase(':memory:')));
   });
 });

@@ -23,13 +23,13 @@ const DRIVERS: Record<string, (file: string) => SqliteDatabase> = {
   libsql: (file) => new (require('libsql'))(file).defaultSafeIntegers(),
 };
 
-/** `node:sqlite` needs a later Node.js, and `better-sqlite3` is built for one release of Node.js. */
+/** `better-sqlite3` has to be compiled, so only a variant of the gate installs it. */
 const PRESENT = Object.entries(DRIVERS).filter(([name, open]) => {
   try {
     open(':memory:').close();
     return true;
   } catch {
-    return name === 'libsql';
+    return name !== 'better-sqlite3';
   }
 });
 

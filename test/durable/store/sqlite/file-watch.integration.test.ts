@@ -1,8 +1,6 @@
-import { cpSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadDriver, type SqliteDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
+import type { SqliteDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { describeSqlite, keysIn, LIFE } from '../../../support/sqlite.ts';
 import { newRecord } from '../contract.ts';
@@ -11,20 +9,12 @@ import { changed, READ, running } from './file-watch.fixtures.ts';
 const require = createRequire(import.meta.url);
 
 /** Opens the file with another copy of SQLite than that of the store. */
-async function openWithOtherCopy(file: string): Promise<SqliteDatabase> {
-  if ((await loadDriver()).name !== 'libsql') return new (require('libsql'))(file);
-  const installed = dirname(dirname(require.resolve('libsql')));
-  const copy = join(dirname(file), 'node_modules');
-  for (const name of ['libsql', '@libsql', '@neon-rs', 'detect-libc']) {
-    cpSync(join(installed, name), join(copy, name), { recursive: true });
-  }
-  return new (require(join(copy, 'libsql')))(file);
-}
+const openWithOtherCopy = (file: string): SqliteDatabase => new (require('libsql'))(file);
 
 describeSqlite('a session of the SQLite store fails permanently', () => {
   test('when another copy of SQLite has read the file and closed it, and loses nothing', async () => {
     const { file, session } = await running();
-    const other = await openWithOtherCopy(file);
+    const other = openWithOtherCopy(file);
     other.exec('update chartmesh_format set format = 1 where false');
     other.close();
     const written = session.write(newRecord(LIFE, 'b'));
@@ -35,7 +25,7 @@ describeSqlite('a session of the SQLite store fails permanently', () => {
 
   test('when another copy of SQLite has written over its commits', async () => {
     const { file, session } = await running();
-    const other = await openWithOtherCopy(file);
+    const other = openWithOtherCopy(file);
     other.exec("create table users (name text); begin immediate; insert into users values ('u')");
     await session.write(newRecord(LIFE, 'b'));
     other.exec('commit');

@@ -11,7 +11,7 @@ describeSqlite('a page of due entities on SQLite', () => {
     ['spread evenly', (due: number) => due % 20],
     ['in the last shard', (due: number) => 19 - Math.floor(due / 50)],
   ])('reads at most six times its rows if the oldest are %s', async (_, shardAt) => {
-    const database = await openDatabase(newFile());
+    const database = openDatabase(newFile());
     const prepare = database.prepare.bind(database);
     let reads: readonly { readonly value: unknown }[] = [];
     database.prepare = (text) => {

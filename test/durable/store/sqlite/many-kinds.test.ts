@@ -5,7 +5,7 @@ import { describeSqlite, LIFE, newFile, sessionOf } from '../../../support/sqlit
 
 /** The statements with which a node joins, claims and polls three kinds. */
 async function statementsWith(shards: number): Promise<number> {
-  const database = await openDatabase(newFile());
+  const database = openDatabase(newFile());
   const prepare = database.prepare.bind(database);
   const calls: unknown[][] = [];
   database.prepare = (text) => {

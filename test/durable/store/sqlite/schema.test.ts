@@ -16,7 +16,7 @@ const FORMAT_2 = new URL('../format-2/sqlite.sql', import.meta.url);
 /** A file with that content, and the connection that has written it. */
 async function fileWith(script: string) {
   const file = newFile();
-  const database = await openDatabase(file);
+  const database = openDatabase(file);
   onTestFinished(() => void database.close());
   database.exec(`pragma journal_mode = wal; ${script}`);
   return { store: sqliteStore(file), database };

@@ -10,7 +10,7 @@ const { COUNT, COUNT_FORGOTTEN, COUNT_HALTED } = sql;
 
 /** The steps of the plan that read the table or its indexes. */
 async function reads(statement: string): Promise<readonly string[]> {
-  const database = await openDatabase(':memory:');
+  const database = openDatabase(':memory:');
   const connection = Connection.share(database);
   createTables(connection);
   const values = Object.fromEntries(

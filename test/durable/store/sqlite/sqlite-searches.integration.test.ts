@@ -13,7 +13,7 @@ describeSqlite('a page of a list of entities in SQLite', () => {
   test('examines few rows, and each of its statements uses the intended index', async () => {
     const file = newFile();
     const session = await ownerOf(sqliteStore(file));
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec(fill('shop', 'text'));
     const all = vi.spyOn(Connection.prototype, 'all');

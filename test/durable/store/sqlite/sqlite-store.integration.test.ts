@@ -35,7 +35,7 @@ describeSqlite('the store in a file of SQLite', () => {
     // The first write never times out, however busy the machine is.
     const now = () => (isWritten ? systemClock.now() : 0);
     const session = await owned('busy.db', { ...systemClock, now });
-    const database = await openDatabase(join(folder, 'busy.db'));
+    const database = openDatabase(join(folder, 'busy.db'));
     database.exec('begin immediate');
     const written = session.write(newRecord(LIFE, 'a')).then((value) => {
       isWritten = value;

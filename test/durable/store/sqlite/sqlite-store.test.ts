@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
-import { loadDriver, openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
+import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { WalFile } from '../../../../src/durable/store/sqlite/wal-file.ts';
 import type { Clock } from '../../../../src/ports.ts';
@@ -81,7 +81,7 @@ describeSqlite('the store in a file of SQLite', () => {
   });
 
   test('a node waits for a file that another process is creating', async () => {
-    const other = await openDatabase(join(folder, 'locked.db'));
+    const other = openDatabase(join(folder, 'locked.db'));
     other.exec('begin exclusive; create table first (a)');
     const clock: Clock = {
       ...systemClock,
@@ -111,7 +111,7 @@ describeSqlite('the store in a file of SQLite', () => {
 
   test('a newer format is refused by its number', async () => {
     await open('newer.db');
-    const database = await openDatabase(join(folder, 'newer.db'));
+    const database = openDatabase(join(folder, 'newer.db'));
     database.exec('update chartmesh_format set format = 3');
     database.close();
     const problem = { reason: 'format', message: expect.stringContaining('format 3') };
@@ -141,7 +141,7 @@ describeSqlite('the store in a file of SQLite', () => {
 
   test('plain SQL may add an event with a type to the inbox', async () => {
     const session = await owned('plain.db');
-    const database = await openDatabase(join(folder, 'plain.db'));
+    const database = openDatabase(join(folder, 'plain.db'));
     const add = (key: string, event: string) =>
       database.exec(
         `insert into chartmesh_inbox (cluster, kind, key, event) values ('shop', 'orders', ${key}, ${event})`,
@@ -169,7 +169,7 @@ describeSqlite('the store in a file of SQLite', () => {
 
   test('a post to an unknown cluster name counts as late in a cluster that serves its kind', async () => {
     const session = await owned('stray.db');
-    const database = await openDatabase(join(folder, 'stray.db'));
+    const database = openDatabase(join(folder, 'stray.db'));
     database.exec(STRAY_POSTS);
     database.close();
     expect(await session.trouble(LATE_POSTS)).toMatchObject({ late: 2, lateSince: 2 });
@@ -177,7 +177,7 @@ describeSqlite('the store in a file of SQLite', () => {
 
   test('erasing removes the history of that entity only', async () => {
     const session = await owned('history.db');
-    const database = await openDatabase(join(folder, 'history.db'));
+    const database = openDatabase(join(folder, 'history.db'));
     database.exec(`
       with recursive steps (n) as (select 1 union all select n + 1 from steps where n < 1201)
       insert into chartmesh_history select 'shop', 'orders', 'a', 5 + n / 1201, n, n, x'01' from steps`);
@@ -233,8 +233,8 @@ describeSqlite('the store in a file of SQLite', () => {
     );
 
     test('includes the pages of a checkpoint, with a full fsync on macOS', async () => {
-      const connection = Connection.open(await loadDriver(), join(folder, 'checkpoint.db'));
-      connection.exec(`pragma journal_mode = wal; create table ${connection.schema}.any (id)`);
+      const connection = Connection.open(join(folder, 'checkpoint.db'));
+      connection.exec('pragma journal_mode = wal; create table any (id)');
       const wal = await WalFile.open(connection, systemClock);
       expect(connection.pragma('synchronous')).toBe(1);
       expect(connection.pragma('checkpoint_fullfsync')).toBe(1);

@@ -5,7 +5,7 @@ import { newFile } from '../../../support/sqlite.ts';
 export const add = (n: number) => ({ type: 'add', n }) as const;
 
 export async function open(file = newFile()) {
-  const database = await openDatabase(file);
+  const database = openDatabase(file);
   onTestFinished(() => void database.close());
   return database;
 }

@@ -73,7 +73,7 @@ async function queue(): Promise<void> {
   platform.child.stdin?.write('outage\nimport\n');
   await page.getByText('203 matches').waitFor();
   await page.getByText('203 failed', { exact: true }).waitFor();
-  await page.getByText('197 thumbnails failed').waitFor();
+  await page.getByText('thumbnails: 197 failed').waitFor();
   await save(page, 'queue');
 }
 

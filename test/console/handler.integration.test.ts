@@ -39,7 +39,7 @@ describe('the read-only views of the console:', () => {
     const { problems } = await consoleOf(shop.cluster).view<Overview>('overview');
     expect(problems).toMatchObject([
       {
-        title: `1 instance of charges halted: ${FRAUD_ERROR}`,
+        title: `charges: 1 halted: ${FRAUD_ERROR}`,
         place: { ...charges, status: 'halted', cause: FRAUD_ERROR },
       },
     ]);

@@ -54,7 +54,11 @@ test('a console user with the right `send` for a kind can pause its schedule and
     {},
     { noEffect: 'The schedule is already paused.' },
   ]);
-  await expect.poll(problems).toMatchObject([{ title: 'The schedule of reports is paused' }]);
+  await expect
+    .poll(problems)
+    .toMatchObject([
+      { title: expect.stringContaining('reports: its schedule has been paused for') },
+    ]);
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('chartmesh send reports.schedule/main resume'),
@@ -114,7 +118,9 @@ test('the console and `doctor` report nodes that have different cron patterns fo
   await entities(b.cluster, reportsAt('0 4 29 2 *')).started;
   await expect
     .poll(a.problems)
-    .toMatchObject([{ title: 'The nodes have different schedules for reports' }]);
+    .toMatchObject([
+      { title: expect.stringContaining('reports: the nodes have different schedules') },
+    ]);
   expect(await a.cli('doctor', '--strict')).toMatchObject({
     code: 0,
     stdout: expect.stringContaining("'0 4 29 2 *' in UTC on b@"),
@@ -133,7 +139,7 @@ test('entities of 24 kinds that halt with the same error are reported as one pro
   );
   await expect.poll(problems).toMatchObject([
     {
-      title: '24 entities halted: status 503 for request …',
+      title: '24 halted by: status 503 for request …',
       parts: {
         length: 24,
         0: { place: { machine: 'entity:k1', cause: 'status 503 for request r1' } },

@@ -35,8 +35,8 @@ test('a limit that is paused in the console holds back its steps, and is listed 
   ]);
   expect(await problems()).toMatchObject([
     {
-      title: 'The limit mail is paused by ada',
-      detail: '1 step waits until it is resumed. It applies to newsletters, resets',
+      title: 'the limit mail is paused until resumed, by ada; waiting steps: 1',
+      detail: 'It applies to newsletters, resets. To end the pause, resume the limit.',
       place: { view: 'limits' },
     },
   ]);

@@ -133,9 +133,9 @@ describeSqlite('the example', () => {
       await failed(203).click();
       const outage = page
         .getByRole('listitem')
-        .filter({ hasText: '197 thumbnails failed in resize: 504' });
+        .filter({ hasText: 'thumbnails: 197 failed in resize: 504' });
       await outage.waitFor();
-      await page.getByText('6 thumbnails failed in resize: … has no JPEG header').waitFor();
+      await page.getByText('thumbnails: 6 failed in resize: … has no JPEG header').waitFor();
       await expect
         .poll(() => page.locator('.buttons button').allInnerTexts())
         .toEqual(['Retry all', 'Delete all']);

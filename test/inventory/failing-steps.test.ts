@@ -32,12 +32,12 @@ test("the console adds up a step's failed attempts from all nodes, and links to 
     { node: A, machines: mails(9_000, 3, 2_000) },
     { node: B, machines: mails(5_000, 4, 1_000) },
   ]);
-  expect(brokenIn(machineFindingsIn(totals, 10_000))).toEqual([
+  expect(brokenIn(machineFindingsIn(totals, 10_000), 10_000)).toEqual([
     {
       kind: 'failing',
-      title: '7 failed attempts of the step send in mails',
-      detail: 'The latest: error 9000',
-      since: 1_000,
+      title: 'mails: 7 failed attempts of the step send in the last 9 s',
+      detail: 'The latest, 1 s ago: error 9000 (mails/m-9000). Fix the cause if it persists.',
+      since: null,
       place: { machine: 'entity:mails', key: 'm-9000' },
     },
   ]);

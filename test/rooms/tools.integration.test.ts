@@ -90,7 +90,7 @@ test('`doctor`, `show` and the console report a room whose delay keeps throwing,
     expect.stringContaining(`keeps throwing: 1\n  such as lots/vase: ${error}`),
     expect.stringContaining(`\nheld: ${held}`),
     expect.stringMatching(
-      /keeps throwing in lots\/vase.*"place":\{"machine":"keyed:lots","key":"vase"/,
+      /keeps throwing: 1.*Such as lots\/vase.*"place":\{"machine":"keyed:lots","key":"vase"/,
     ),
     expect.stringContaining(held),
   ]);

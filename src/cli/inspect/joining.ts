@@ -3,10 +3,9 @@
  * exit code, because each of the conditions can be intended or temporary.
  */
 import { ClusterError } from '../../errors.ts';
-import { waitingText } from '../../inspect/diagnosis.ts';
-import { flappingAdvice, lossesText } from '../../inspect/flapping.ts';
-import { flapFindingsIn } from '../../operations/diagnosis/node-findings.ts';
-import { someNames } from '../../operations/diagnosis/service-findings.ts';
+import { nodeFindingsIn } from '../../operations/diagnosis/node-findings.ts';
+import { nodeWording } from '../../operations/diagnosis/node-wording.ts';
+import { linesOf, TERMINAL } from '../../operations/diagnosis/wording.ts';
 import type { Examined } from '../../operations/inventory/examined.ts';
 
 interface Note {
@@ -46,25 +45,15 @@ export function splitNotes(visits: readonly Visit[]): readonly Note[] {
   return [{ lines, record: { clusters } }];
 }
 
-export function waitingNotes(nodes: readonly Examined[]): readonly Note[] {
-  const advice =
-    '  It accepts no work until then. Start more nodes, or check their seeds and secrets.';
-  return nodes.flatMap(({ id, waiting }) =>
-    waiting
-      ? { lines: [`${id} ${waitingText(waiting)}`, advice], record: { node: id, waiting } }
-      : [],
-  );
-}
-
-export function flapNotes(examined: readonly Examined[]): readonly Note[] {
-  return flapFindingsIn(examined).map(({ flapping, nodes }) => ({
-    lines: [
-      `${flapping.peer} is flapping: it ${lossesText(flapping)}`,
-      `  reported by ${someNames(nodes)}`,
-      `  ${flappingAdvice(flapping)}.`,
-    ],
-    record: { flapping, reportedBy: nodes },
-  }));
+/** Reports nodes that wait for peers, failing rooms and flapping peers. */
+export function nodeNotes(examined: readonly Examined[]): readonly Note[] {
+  return nodeFindingsIn(examined).flatMap((found) => {
+    const wording = nodeWording(found, TERMINAL);
+    const { type: _, ...fields } = found;
+    const record =
+      found.type === 'flapping' ? { flapping: found.flapping, reportedBy: found.nodes } : fields;
+    return wording ? { lines: linesOf(wording), record } : [];
+  });
 }
 
 class UnreachedSeedError extends ClusterError {

@@ -7,7 +7,8 @@ import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
 import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
-import { durationText, elapsedText } from '../../support/durations.ts';
+import { pauseText } from '../../operations/diagnosis/limit-findings.ts';
+import { durationText } from '../../support/durations.ts';
 import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
@@ -38,7 +39,7 @@ export async function listLimits({ guest, kind, options, printer, note }: Call):
       running: runningText,
       queued: ({ queued }) => queued,
       rate: ({ rates }) => rates.map((each) => `${each.used} of ${rateText(each)}`).join(', '),
-      paused: ({ paused }) => (paused ? pauseText(paused) : ''),
+      paused: ({ paused }) => (paused ? pauseText(paused, systemClock.wallNow()) : ''),
       kinds: ({ kinds }) => kinds.join(', '),
     },
     ['limit'],
@@ -51,22 +52,6 @@ export async function listLimits({ guest, kind, options, printer, note }: Call):
 function runningText({ running, concurrency, perNode }: LimitStatus): string | number {
   const total = concurrency === null ? (running ?? '') : `${running} of ${concurrency}`;
   return perNode === undefined ? total : `${total}, up to ${perNode} per node`;
-}
-
-function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {
-  const end = until
-    ? `for ${elapsedText(until.getTime() - systemClock.wallNow())}`
-    : 'until resumed';
-  return by === null ? end : `${end}, by ${by}`;
-}
-
-/** The lines with which `doctor` reports a limit; none unless it is paused. */
-export function pauseLines({ name, queued, paused }: LimitStatus): readonly string[] {
-  if (paused === null) return [];
-  return [
-    `the limit ${name} is paused ${pauseText(paused)}; waiting steps: ${queued}`,
-    `  To end the pause, run: chartmesh resume ${name}`,
-  ];
 }
 
 class UnstoredLimitError extends ClusterError {
@@ -121,7 +106,7 @@ function sayPaused(call: BaseCall, earlier?: LimitStatus['paused']): void {
   const { ms } = pauseArgs(call);
   const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
   const lines = [`the limit ${call.target} is paused ${end}`];
-  if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
+  if (earlier) lines.push(`this replaces the pause ${pauseText(earlier, systemClock.wallNow())}`);
   call.printer.say(lines, { limit: call.target, ms: ms ?? null });
 }
 

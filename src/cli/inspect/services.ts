@@ -2,11 +2,9 @@
 import { shortened } from '../../errors/short-text.ts';
 import { ClusterError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
-import {
-  conditionOf,
-  serviceFindingsIn,
-  someNames,
-} from '../../operations/diagnosis/service-findings.ts';
+import { conditionOf, serviceFindingsIn } from '../../operations/diagnosis/service-findings.ts';
+import { serviceWording } from '../../operations/diagnosis/service-wording.ts';
+import { someNames, TERMINAL } from '../../operations/diagnosis/wording.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import type {
@@ -18,7 +16,6 @@ import type {
 import { membershipsOf, surveyOf } from '../../operations/inventory/services.ts';
 import type { Call } from '../call/call.ts';
 import { NotFoundError } from '../terminal/failures.ts';
-import { serviceHeadline } from './service-lines.ts';
 
 class ServiceTroubleError extends ClusterError {
   readonly code = 'SERVICE_IN_TROUBLE';
@@ -47,7 +44,7 @@ export async function listServices(call: Call): Promise<void> {
   if (call.kind === '') printReplicas(call, services);
   else printMethods(call, services);
   for (const found of serviceFindingsIn({ services, groups: [] })) {
-    call.warn(new ServiceTroubleError(serviceHeadline(found)));
+    call.warn(new ServiceTroubleError(serviceWording(found, TERMINAL).title));
   }
 }
 

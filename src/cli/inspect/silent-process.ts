@@ -1,10 +1,11 @@
 /** Tells a process that is too busy to answer from an address at which nothing answers. */
 import type { ConnectError } from '../../errors.ts';
 import { readAddress } from '../../membership/address.ts';
+import type { Finding } from '../../operations/diagnosis/mistakes.ts';
 import { systemClock } from '../../system/clock.ts';
 import { systemResolver } from '../../system/resolver.ts';
 import { tcpDial } from '../../transport/tcp-dial.ts';
-import { connectFinding, type Finding } from './findings.ts';
+import { connectFinding } from './findings.ts';
 
 const PROBE_TIMEOUT_MS = 1_000;
 

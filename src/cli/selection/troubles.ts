@@ -1,23 +1,24 @@
-/** Turns the problems that were found in kinds into messages for `ls` and `doctor`. */
+/** Lays out the problems that were found in kinds for `ls` and `doctor`. */
 
-import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import { ClusterError } from '../../errors.ts';
 import type { Cause } from '../../inventory/causes.ts';
-import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
-import { describeShortening } from '../../inventory/shortening.ts';
+import { scheduledKindOf } from '../../inventory/schedules.ts';
 import type { Unserved } from '../../inventory/stored.ts';
-import { DURABLE } from '../../limits/durable.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import {
   type MachineFinding,
   machineFindingsIn,
 } from '../../operations/diagnosis/machine-findings.ts';
-import { someNames } from '../../operations/diagnosis/service-findings.ts';
+import {
+  causeFilter,
+  machineWording,
+  misspeltRemedy,
+  sharedHaltWording,
+  waitingWorkText,
+} from '../../operations/diagnosis/machine-wording.ts';
+import { TERMINAL } from '../../operations/diagnosis/wording.ts';
 import { outputChoiceLines } from '../../operations/interventions.ts';
 import { type MachineTotal, unservedOf } from '../../operations/inventory/totals.ts';
-import { typableCause } from '../../operations/selection.ts';
-import { durationText, elapsedText } from '../../support/durations.ts';
-import { plural } from '../../support/plurals.ts';
 import { quoted } from '../../support/shell.ts';
 import { kindOfMachine } from '../call/kind-names.ts';
 import { GroupedError } from '../terminal/failures.ts';
@@ -58,32 +59,6 @@ export function troublesIn(
   );
 }
 
-function unservedRemedy(kind: string): string {
-  const scheduled = scheduledKindOf(kind);
-  if (scheduled === null)
-    return 'Their delays and messages are not processed. Start a node that serves this kind.';
-  const retire = `\`chartmesh send ${quoted(schedulerIdOf(scheduled))} pause\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
-  return `Start a node that serves this kind, or ${scheduled} if that is a cron job. The job's latest missed run then starts. To retire the job and erase its runs, serve it once with an empty step, and run ${retire}.`;
-}
-
-/** Empty if no job waits or was interrupted. */
-export function waitingWorkText({ queue }: Pick<Unserved, 'queue'>): string {
-  if (!queue || queue.queued.count + queue.running.count + queue.creations.waiting === 0) return '';
-  const { queued, running: interrupted, delayed, creations } = queue;
-  const added = { count: creations.waiting, isCapped: creations.isCapped };
-  const parts = Object.entries({ queued, interrupted, delayed, 'new in the inbox': added })
-    .filter(([, { count }]) => count > 0)
-    .map(
-      ([what, { count, isCapped }]) =>
-        `${count.toLocaleString('en')}${isCapped ? '+' : ''} ${what}`,
-    );
-  return ` (${parts.join(', ')})`;
-}
-
-function misspeltRemedy(name: string): string {
-  return `correct the sender, and serve that name with a machine that forwards the messages. To delete its jobs instead, serve it with \`createMachine({})\`, and run \`chartmesh forget ${name} --older 0s --purge\` until none is left.`;
-}
-
 /**
  * Unserved kinds are grouped into one warning from this number on. Fewer are reported one by one,
  * each with a command that can be copied.
@@ -111,155 +86,27 @@ function groupUnserved(kinds: readonly Unserved[]) {
   return { group: new GroupedError(says, items, remedy), singles };
 }
 
-function unservedTrouble({ kind, count, isCapped, queue }: Unserved): KindTrouble {
-  const [says, remedy] =
-    count > 0
-      ? [
-          `${kind}: ${count.toLocaleString('en')}${isCapped ? '+' : ''} in the store, and no node serves them`,
-          unservedRemedy(kind),
-        ]
-      : [
-          `${kind}: messages wait for this kind, and no node serves it`,
-          `Start a node that serves this kind. If the kind was moved with \`chartmesh move\`, pass it the new store. If the name is misspelt, ${misspeltRemedy(quoted(kind))}`,
-        ];
+function unservedTrouble(unserved: Unserved): KindTrouble {
+  return troubleOf({ type: 'unserved', machine: `entity:${unserved.kind}`, ...unserved }, 0);
+}
+
+function troubleOf(finding: Worded, now: number): KindTrouble {
+  const { title, evidence, remedy } = machineWording(finding, now, TERMINAL);
   return {
-    trouble: 'unserved',
-    kind,
-    count,
-    ...(isCapped && { isCapped }),
-    says: says + waitingWorkText({ queue }),
-    causes: [],
+    trouble: finding.type,
+    kind: kindOfMachine(finding.machine) ?? finding.machine,
+    count: countOf(finding),
+    ...(finding.type === 'unserved' && finding.isCapped && { isCapped: true }),
+    says: [title, ...evidence].join('; '),
+    causes: 'causes' in finding ? finding.causes : [],
     remedy,
   };
 }
 
-function troubleOf(finding: Worded, now: number): KindTrouble {
-  const { type: trouble, machine } = finding;
-  const kind = kindOfMachine(machine) ?? machine;
-  const name = quoted(kind);
-  const one = (count: number, what: string, remedy: string): KindTrouble => {
-    const causes = 'causes' in finding ? finding.causes : [];
-    const says = `${kind}: ${count.toLocaleString('en')} ${what}`;
-    return { trouble, kind, count, says, causes, remedy };
-  };
-  switch (finding.type) {
-    case 'unserved':
-      return unservedTrouble(finding);
-    case 'retention': {
-      const { problem, remedy } = describeShortening(finding);
-      return { trouble, kind, count: 1, says: `${kind}: ${problem}`, causes: [], remedy };
-    }
-    case 'schedule_paused': {
-      const says = `${kind}: its schedule has been paused for ${elapsedText(now - finding.since)}`;
-      const remedy = `Its scheduled runs are skipped. To resume it, run: chartmesh send ${quoted(schedulerIdOf(kind))} resume`;
-      return { trouble, kind, count: 1, says, causes: [], remedy };
-    }
-    case 'schedules_differ': {
-      const says = `${kind}: the nodes have different schedules: ${finding.patterns}`;
-      const remedy =
-        'Only the schedule of the node that runs the scheduler applies. Finish the deploy.';
-      return { trouble, kind, count: 1, says, causes: [], remedy };
-    }
-    case 'not_durable':
-    case 'left_behind': {
-      const says = `${finding.entity}: ${finding.text}`;
-      return { trouble, kind, count: 1, says, causes: [], remedy: finding.remedy };
-    }
-    case 'versions_differ': {
-      const says = `${kind}: the nodes have different versions: ${finding.versions}`;
-      const remedy = `The nodes with the highest version take over all entities of the kind. Finish the deploy. Until then, none run on ${someNames(finding.idle)}. To roll back, stop the newer nodes first.`;
-      return { trouble, kind, count: 1, says, causes: [], remedy };
-    }
-    case 'feeds_differ': {
-      const says = `${kind}: the feed ${finding.feed} is not declared on ${finding.nodes.join(', ')}`;
-      const remedy = `Finish the deploy. A new feed may have missed transitions, so afterwards run: chartmesh backfill ${name} ${quoted(finding.feed)}`;
-      return { trouble, kind, count: 1, says, causes: [], remedy };
-    }
-    case 'halted':
-      return one(
-        finding.count,
-        'halted',
-        `Fix the cause, then run: chartmesh retry ${name} --halted`,
-      );
-    case 'unreadable':
-      return one(
-        finding.count,
-        'unreadable',
-        'Deploy code that can read these records, as their cause advises, or use `chartmesh repair`.',
-      );
-    case 'dead_letters':
-      return one(
-        finding.count,
-        'in the dead letters',
-        `See them with: chartmesh ls dead-letters ${name}`,
-      );
-    case 'failed_attempts': {
-      const { step, attempts, since, at, key, error } = finding;
-      const what = `failed ${plural(attempts, 'attempt')} of the step ${step} in the last ${elapsedText(now - since)}`;
-      const latest = `the latest, ${elapsedText(now - at)} ago: ${error} (${kind}/${key})`;
-      // The entity may have used up its retries since, and halted.
-      const remedy = `Fix the cause if it persists. To see whether another attempt follows, run: chartmesh show ${quoted(`${kind}/${key}`)}`;
-      return one(attempts, `${what}; ${latest}`, remedy);
-    }
-    case 'failed_jobs': {
-      const { latest } = finding;
-      const detail = latest
-        ? `; the latest, ${elapsedText(now - latest.at)} ago in ${latest.step}: ${latest.error} (${kind}/${latest.key})`
-        : '';
-      const keys = quoted(kind + DEBOUNCED_SUFFIX);
-      const next = `then run: chartmesh retry ${finding.isDebounced ? keys : name} --failed`;
-      const what = finding.isDebounced
-        ? `debounced ${plural(finding.count, 'key is', 'keys are')} stale`
-        : 'failed';
-      const fix = finding.isDebounced
-        ? `List the keys with \`chartmesh ls entities ${keys} --state stale\`. If the job of a key is gone, post \`run\` with its current input, or \`cancel\`. Otherwise fix`
-        : 'Fix';
-      const remedy = `See their errors with \`chartmesh ls entities ${name} --failed\`. ${fix} the cause, ${next}`;
-      return one(finding.count, `${finding.isAtLeast ? 'or more ' : ''}${what}${detail}`, remedy);
-    }
-    case 'late':
-      return one(
-        finding.count,
-        `with a delay or message that is overdue, by up to ${elapsedText(now - (finding.since ?? now))}`,
-        'Check the load of the nodes and the store, `maxAwake`, and open transactions. If you post with plain SQL, check the value of the `cluster` column.',
-      );
-    case 'stuck': {
-      const { count, state, declaredMs } = finding;
-      const filters = `--state ${quoted(state)} --older ${Math.floor(declaredMs / 1_000)}s`;
-      const remedy =
-        kind === machine
-          ? 'See them in the console: chartmesh console'
-          : `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
-      return one(count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
-    }
-    case 'feed': {
-      const { name: feed, waiting, heldUp, since, keys = [], failure } = finding;
-      const what = `entries wait for the feed ${feed}, the oldest for ${elapsedText(now - (since ?? now))}`;
-      const ids = keys.map((key) => `${kind}/${key}`).join(', ');
-      const examples = ids && ` for ${ids}${heldUp > keys.length ? ' and others' : ''}`;
-      const latest = failure
-        ? `The latest error, ${elapsedText(now - failure.at)} ago: ${failure.error} (${kind}/${failure.key})`
-        : 'The nodes that consume the feed log the error.';
-      const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
-      const remedy =
-        heldUp > 0
-          ? `Its handler fails${examples}. ${latest}`
-          : `Check its consumer. If the feed is no longer used, run: ${drop}`;
-      return one(waiting, what, remedy);
-    }
-    case 'long_states':
-      return one(
-        finding.count,
-        `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
-        'Find waiting entities with `ls entities --state S --older TIME`, or shorten the state names.',
-      );
-    case 'old_versions':
-      return one(
-        finding.count,
-        'of old versions',
-        'Run `chartmesh migrate MODULE`, with the file that exports the kind, before you remove the migration for their version.',
-      );
-  }
+function countOf(finding: Worded): number {
+  if (finding.type === 'failed_attempts') return finding.attempts;
+  if (finding.type === 'feed') return finding.waiting;
+  return 'count' in finding ? finding.count : 1;
 }
 
 const IF_RETRY_FAILS =
@@ -324,19 +171,14 @@ function outputLines(command: string): readonly string[] {
   return ['A step has succeeded, and its output is kept. Retry in one of two ways:', ...choices];
 }
 
-/** A separate argument that begins with a dash would be read as an option. */
-function causeFilter(text: string): string {
-  return `--cause${text.startsWith('-') ? '=' : ' '}${quoted(typableCause(text))}`;
-}
-
-function sharedLines({ text, count, parts }: SharedHalt, hasOutputs: boolean): readonly string[] {
-  const kinds = parts.map(({ machine, cause }) => {
+function sharedLines(halt: SharedHalt, hasOutputs: boolean): readonly string[] {
+  const kinds = halt.parts.map(({ machine, cause }) => {
     const kind = kindOfMachine(machine) ?? machine;
     return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
   });
-  const retry = `chartmesh retry ${causeFilter(text)}`;
-  const remedy = hasOutputs ? outputLines(retry) : [`Fix the cause, then run: ${retry}`];
-  return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, ...remedy, IF_RETRY_FAILS];
+  const { title, remedy } = sharedHaltWording(halt, TERMINAL);
+  const advice = hasOutputs ? outputLines(`chartmesh retry ${causeFilter(halt.text)}`) : [remedy];
+  return [title, ...kinds, ...advice, IF_RETRY_FAILS];
 }
 
 function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {

@@ -90,9 +90,12 @@ export function findingsOf(around: Around): readonly Problem[] {
   const found = machineFindingsIn(around.counts.machines, around.now, around.unserved);
   return [
     ...(around.isStoreSilent ? [SILENT_STORE] : []),
-    ...brokenIn(found.filter(({ type }) => isFault(type))),
+    ...brokenIn(
+      found.filter(({ type }) => isFault(type)),
+      around.now,
+    ),
     ...(around.survey ? serviceProblems(around.survey, around.names) : []),
-    ...limitFindingsIn(around).map(limitProblem),
+    ...limitFindingsIn(around).map((each) => limitProblem(each, around.now)),
     ...nodeFindingsOf(around),
   ];
 }
@@ -103,7 +106,7 @@ export function machineFindingsOf(total: MachineTotal, { now }: Around): readonl
   const found = ownFindingsOf(total, now).filter(
     ({ type }) => type !== 'old_versions' && type !== 'failed_jobs',
   );
-  return brokenIn(found, MAX_OWN_CAUSES);
+  return brokenIn(found, now, MAX_OWN_CAUSES);
 }
 
 export function nodeFindingsOf(around: Around): readonly Problem[] {

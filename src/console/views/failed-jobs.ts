@@ -53,5 +53,8 @@ export async function failedJobsOf(call: Call, total: MachineTotal): Promise<rea
 
 function staleKeysOf(total: MachineTotal, { now, counts }: Call['scene']): readonly Problem[] {
   const found = ownFindingsOf(total, now, counts.machines);
-  return brokenIn(found.filter(({ type }) => type === 'failed_jobs'));
+  return brokenIn(
+    found.filter(({ type }) => type === 'failed_jobs'),
+    now,
+  );
 }

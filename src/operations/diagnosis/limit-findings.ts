@@ -1,8 +1,8 @@
-/**
- * Decides what is a problem in the limits of steps. `doctor` words these findings in
- * `cli/inspect/doctor.ts`, and the console in `console/problems/pauses.ts`.
- */
+/** Decides what is a problem in the limits of steps, and words it. */
 import { PERMITS } from '../../limits/steps.ts';
+import { elapsedText } from '../../support/durations.ts';
+import { quoted } from '../../support/shell.ts';
+import type { Audience, Wording } from './wording.ts';
 
 /** The limits, or the error that kept them from being read. */
 export interface LimitListing<TLimit> {
@@ -40,6 +40,38 @@ export function limitFindingsIn<TLimit extends { readonly paused: Pause | null }
   });
 }
 
-/** The cause and the remedy of a `long_pause`, shared by `doctor` and the console. */
-export const LONG_PAUSE_ADVICE =
-  "If an error's retryAfterMs has caused it, check that the step passes a duration in milliseconds, and not a date";
+interface PausedLimit {
+  readonly name: string;
+  readonly kinds: readonly string[];
+  readonly queued: number;
+  readonly paused: Pause | null;
+}
+
+const LONG_PAUSE_ADVICE =
+  "If an error's retryAfterMs has caused it, check that the step passes a duration in milliseconds, and not a date.";
+
+export function limitWording(
+  found: LimitFinding<PausedLimit>,
+  now: number,
+  { tool }: Audience,
+): Wording {
+  if (found.type === 'unknown_limits') {
+    const title = 'the limits cannot be read, so paused limits are unknown';
+    return { title, evidence: [], remedy: 'Check the load of the nodes and of their store.' };
+  }
+  const { name, kinds, queued, paused } = found.limit;
+  const title = `the limit ${name} is paused ${paused ? pauseText(paused, now) : ''}; waiting steps: ${queued}`;
+  const end =
+    tool === 'console'
+      ? `It applies to ${kinds.join(', ')}. To end the pause, resume the limit.`
+      : `To end the pause, run: chartmesh resume ${quoted(name)}`;
+  if (found.type === 'paused') return { title, evidence: [], remedy: end };
+  // A command must end its line, so that it can be copied.
+  return { title, evidence: [end], remedy: LONG_PAUSE_ADVICE };
+}
+
+/** Completes the words "is paused", as in `for 5 min, by ada`. */
+export function pauseText({ until, by }: Pause, now: number): string {
+  const end = until ? `for ${elapsedText(Number(until) - now)}` : 'until resumed';
+  return by === null ? end : `${end}, by ${by}`;
+}

@@ -1,7 +1,4 @@
-/**
- * Decides what is a problem in a kind or another machine. The commands word these findings in
- * `cli/selection/troubles.ts`, and the console in `console/problems/broken.ts`.
- */
+/** Decides what is a problem in a kind or another machine. */
 
 import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import type { Cause } from '../../inventory/causes.ts';

@@ -1,7 +1,4 @@
-/**
- * Decides what is a problem in services and groups. `doctor` words these findings in
- * `cli/inspect/service-lines.ts`, and the console in `console/problems/services.ts`.
- */
+/** Decides what is a problem in services and groups. */
 import {
   type CallFailure,
   type LoadCause,
@@ -53,29 +50,8 @@ interface EmptyGroup extends MissedCalls {
 /** `doctor --json` prints these objects, so their fields must not change. */
 export type ServiceFinding = FailingReplica | OverloadedReplica | MissingReplica | EmptyGroup;
 
-const REMEDIES = {
-  failing_replica:
-    'Check that node and the systems that its methods call, then fix the cause or roll back',
-  no_replica: 'Start a node that serves the service, or correct the name in the caller',
-  no_method: 'Deploy a replica with that method, or correct the name in the caller',
-  empty_group: 'Start a node with an actor that joins the group, or correct the name in the caller',
-} as const;
-
-const LOAD_REMEDIES: Record<LoadCause, string> = {
-  overloaded:
-    'Calls wait for too long. Add replicas, or make the method faster. If no call ends at all, check what the method waits for',
-  full: 'The waiting calls have reached their limit of memory. Add replicas, make the method faster, or raise `limits.maxDataQueueBytes`',
-  overruns:
-    'Calls keep running after their callers have timed out. If the method waits for a pool, pass the size of that pool as `concurrency` to `serve`. Otherwise check what it waits for, or raise `timeoutMs`',
-  self_calls:
-    'All slots of `concurrency` seem to be held by calls that wait for their own service. Give each method its own number, as in `concurrency: { page: 10, part: 10 }`',
-};
-
 /** An overload explains only the failures that follow it within this time. */
 const EXPLAINS_MS = 60_000;
-
-/** How many names a sentence lists. A service may have hundreds of methods. */
-const MAX_NAMED = 3;
 
 /** Failing replicas come first, then overloaded ones, then whatever has missed the most calls. */
 export function serviceFindingsIn({ services, groups }: ServiceSurvey): readonly ServiceFinding[] {
@@ -84,12 +60,6 @@ export function serviceFindingsIn({ services, groups }: ServiceSurvey): readonly
   );
   const missing = [...services.flatMap(missingIn), ...empty].sort((a, b) => b.count - a.count);
   return [...services.flatMap(failingIn), ...services.flatMap(overloadedIn), ...missing];
-}
-
-export function remedyOf(found: ServiceFinding): string {
-  return found.trouble === 'overloaded_replica'
-    ? LOAD_REMEDIES[found.cause]
-    : REMEDIES[found.trouble];
 }
 
 /** Whether the finding is only a consequence of an overload, which has its own finding. */
@@ -101,12 +71,6 @@ export function isConsequence(found: ServiceFinding): boolean {
 export function conditionOf(report: ReplicaReport): 'failing' | 'overloaded' | 'ok' {
   if (report.isFailing && !failsFromLoad(report)) return 'failing';
   return report.overloads?.length ? 'overloaded' : 'ok';
-}
-
-/** Formats names as `a, b, c and 7 more`. */
-export function someNames(names: readonly string[]): string {
-  const first = names.slice(0, MAX_NAMED).join(', ');
-  return names.length > MAX_NAMED ? `${first} and ${names.length - MAX_NAMED} more` : first;
 }
 
 function failingIn({ name: service, replicas }: SurveyedService): readonly FailingReplica[] {

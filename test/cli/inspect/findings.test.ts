@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { nodeFinding } from '../../../src/cli/inspect/findings.ts';
 import { RELEASE } from '../../../src/inspect/diagnosis.ts';
+import { nodeFinding } from '../../../src/operations/diagnosis/mistakes.ts';
 import { nodeFindingsIn } from '../../../src/operations/diagnosis/node-findings.ts';
 
 const QUIET = { hungPermits: [], longLeases: [], unreachedSeeds: [], flappingPeers: [] };

@@ -71,8 +71,8 @@ test.each([
     await expect
       .poll(a.titles)
       .toEqual([
-        'The nodes have different versions of orders',
-        'Not all nodes declare the feed tax of orders',
+        expect.stringContaining('orders: the nodes have different versions'),
+        expect.stringContaining('orders: the feed tax is not declared on'),
       ]);
     const result = await a.cli('doctor');
     for (const text of [`2 on ${b.id}`, `tax is not declared on ${a.id}\n`, 'backfill orders tax'])
@@ -101,7 +101,9 @@ test('the console and `doctor` name the node that runs no jobs because of a high
   const machine = steps.sleep('rest', 3_600_000).done();
   const mails = entities(b.cluster, defineKind({ name: 'mails', machine, minorVersion: 3 }));
   await mails.started;
-  await expect.poll(a.titles).toEqual(['The nodes have different versions of mails']);
+  await expect
+    .poll(a.titles)
+    .toEqual([expect.stringContaining('mails: the nodes have different versions')]);
   const result = await a.cli('doctor');
   for (const text of [`1 with minorVersion 3 on ${b.id}; 1 on ${a.id}`, `none run on ${a.id}.`])
     expect(result).toMatchObject(passesWith(text));

@@ -71,7 +71,9 @@ test.for(['node', 'guest'])(
     const { view } = consoleOf(cluster);
     const unserved = { ...place, queue: { inbox: one, delayed: one } };
     expect(await view('overview')).toMatchObject({
-      problems: [{ title: 'No node serves 5 photos' }],
+      problems: [
+        { title: expect.stringContaining('photos: 5 in the store, and no node serves them') },
+      ],
       unserved: [unserved],
     });
     expect(await view('machine', place)).toMatchObject({ unserved });

@@ -14,8 +14,11 @@ test('the overview of a cluster that has only services lists them, those with pr
   expect(view).not.toHaveProperty('cluster');
   expect(view).toMatchObject({
     problems: [
-      { title: 'Calls of users keep failing on bad', detail: `In find: ${BUG}` },
-      { title: 'Calls of users find no replica with remove' },
+      {
+        title: 'service users: calls of find keep failing on bad',
+        detail: expect.stringContaining(`ago: ${BUG}`),
+      },
+      { title: 'service users: calls of remove find no replica' },
     ],
     services: [
       { name: 'users', replicas: 2, failing: 1, methods: 2, missingMethods: 1, calls: 5 },
@@ -44,7 +47,7 @@ test('with very many groups and problems, the console shows the first ones and c
   const { groups, total } = await view<GroupsView>('groups');
   expect([groups.length, total, groups[0]?.name]).toEqual([200, 262, 'za']);
   expect((await view<Overview>('overview')).problems.slice(9)).toMatchObject([
-    { title: 'Calls of the group zj find no member' },
+    { title: 'group zj: asks find no member' },
     { title: '2 more problems in services or groups' },
   ]);
 });

@@ -1,6 +1,5 @@
 /** A process that knows a kind by its name and store, while no node serves the kind. */
 import { expect, onTestFinished, test } from 'vitest';
-import { waitingWorkText } from '../../../src/cli/selection/troubles.ts';
 import { serviceOf } from '../../../src/durable/entities.ts';
 import {
   type AnyKind,
@@ -12,6 +11,7 @@ import {
 } from '../../../src/durable/index.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
 import { limit, sequence } from '../../../src/machine.ts';
+import { waitingWorkText } from '../../../src/operations/diagnosis/machine-wording.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { wrapped } from '../store/changes.ts';
 

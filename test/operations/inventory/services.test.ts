@@ -2,9 +2,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ReplicaReport } from '../../../src/inspect/service-reports.ts';
 import {
   conditionOf,
-  remedyOf,
   serviceFindingsIn,
 } from '../../../src/operations/diagnosis/service-findings.ts';
+import { serviceWording } from '../../../src/operations/diagnosis/service-wording.ts';
+import { TERMINAL } from '../../../src/operations/diagnosis/wording.ts';
 import { examine } from '../../../src/operations/inventory/examined.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { membershipsOf, surveyOf } from '../../../src/operations/inventory/services.ts';
@@ -110,7 +111,7 @@ test('each cause of an overload has one finding, with its methods and its remedy
   const services = [{ name: 'users', replicas, methods: [] }];
   const findings = serviceFindingsIn({ services, groups: [] });
   expect(findings).toMatchObject([{ methods: ['part'] }, { methods: ['get', 'list'], agoMs: 2 }]);
-  expect(findings.map(remedyOf)).toEqual([
+  expect(findings.map((each) => serviceWording(each, TERMINAL).remedy)).toEqual([
     expect.stringContaining('concurrency: { page: 10, part: 10 }'),
     expect.stringContaining('limits.maxDataQueueBytes'),
   ]);

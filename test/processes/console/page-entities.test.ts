@@ -154,8 +154,8 @@ describeBrowser('the console with 100,000 entities', () => {
     await expect
       .poll(() => textsOf(page, '.problems strong'))
       .toEqual([
-        '522 orders halted: 503 from the provider',
-        expect.stringMatching(/^1 instance of orders halted: no card for \\u202eשלום\d+\.{3}$/),
+        'orders: 522 halted: 503 from the provider',
+        expect.stringMatching(/^orders: 1 halted: no card for \\u202eשלום\d+\.{3}$/),
       ]);
     await leave(page, 'overview');
   });

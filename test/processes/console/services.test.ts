@@ -49,11 +49,11 @@ describeBrowser('services in the console', () => {
       .poll(() => textsOf(page, '.problems li'))
       .toEqual([
         expect.stringMatching(
-          /^Calls of users keep failing on broken In list: TypeError: .*users-replica\.mjs:10:24/,
+          /^service users: calls of list keep failing on broken .* Last bug, in list, .* ago: TypeError: .*users-replica\.mjs:10:24/,
         ),
-        expect.stringMatching(/^Calls of mail find no replica 3 calls from web failed/),
+        expect.stringMatching(/^service mail: calls of \w+ find no replica 3 failed, .* from web/),
       ]);
-    await page.getByRole('link', { name: 'Calls of users keep failing' }).click();
+    await page.getByRole('link', { name: 'service users: calls of list keep failing' }).click();
     await expect
       .poll(() => textsOf(page, '[aria-label=Replicas] tbody tr'))
       .toEqual([
@@ -80,8 +80,12 @@ describeBrowser('services in the console', () => {
       .toEqual(['search 1 of 1 overloaded 1 2 6 1 2 3 0']);
     await expect
       .poll(() => textsOf(page, '.problems li'))
-      .toEqual([expect.stringMatching(/^search is overloaded on web In find: .* Add replicas/)]);
-    await page.getByRole('link', { name: 'search is overloaded' }).click();
+      .toEqual([
+        expect.stringMatching(
+          /^service search: overloaded on web, in find Last seen .* Add replicas/,
+        ),
+      ]);
+    await page.getByRole('link', { name: 'service search: overloaded' }).click();
     await expect
       .poll(() => textsOf(page, '[aria-label=Replicas] tbody tr'))
       .toEqual([expect.stringMatching(/^web@\S+ Overloaded 2 6 1 2 3 0$/)]);

@@ -127,7 +127,7 @@ describePostgres('stale debounced keys', () => {
       const texts = async (selector: string) => (await textsOf(page, selector)).join('\n');
       await expect
         .poll(() => texts('main'), PATIENTLY)
-        .toContain('1,000 debounced keys of files are stale');
+        .toContain('files: 1,000 debounced keys are stale');
       provider.isDown = false;
       await page.getByRole('button', { name: 'Retry all' }).click();
       await page.getByRole('button', { name: 'Retry 1,000 keys' }).click();

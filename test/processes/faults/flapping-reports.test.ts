@@ -49,8 +49,11 @@ async function expectReports(a: ChildNode, peer: string, cause: string, advice: 
   );
   expect(doctor.stdout).toMatch(/^no problem in the nodes/m);
   expect(doctor.code).toBe(0);
-  expect(problems.find(({ title }) => title === 'b is flapping')?.detail).toMatch(
-    new RegExp(`^It ${losses(4)}. ${advice}`),
+  expect(problems).toContainEqual(
+    expect.objectContaining({
+      title: expect.stringMatching(`^b is flapping: it ${losses(4)}`),
+      detail: expect.stringContaining(advice),
+    }),
   );
   return doctor.stdout.match(/\S+(?= is flapping)/g);
 }

@@ -22,19 +22,26 @@ const SEVERE: readonly Problem['kind'][] = [
   'service',
 ];
 
-/** A problem stays the same when its count changes. For these kinds, digits are in names. */
-function identityOf({ kind, title, detail }: Pick<Problem, 'kind' | 'title' | 'detail'>): string {
-  // A replica may be overloaded for several causes at once.
-  if (kind === 'overload') return `${title} ${detail}`;
-  return kind === 'service' || kind === 'group' ? title : title.replace(/[\d,]+/, '');
+/**
+ * Identifies a problem by its link, because the counts and the ages in its words change while its
+ * dialog is open. Problems with the same link are numbered.
+ */
+function identitiesOf(problems: readonly Problem[]): readonly string[] {
+  const links = problems.map(
+    ({ kind, place, parts }) => `${kind} ${href(parts?.[0]?.place ?? place)}`,
+  );
+  return links.map(
+    (link, at) => `${link} ${links.slice(0, at).filter((each) => each === link).length}`,
+  );
 }
 
 export function Problems({ problems }: { problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
+  const identities = identitiesOf(problems);
   return (
     <ul class="card problems" aria-label="Problems">
-      {problems.map(({ kind, title, detail, location, since, place, parts }) => (
-        <li key={`${kind} ${identityOf({ kind, title, detail })} ${place.cause}`}>
+      {problems.map(({ kind, title, detail, location, since, place, parts }, index) => (
+        <li key={identities[index]}>
           <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
             <Icon name="alert" />
           </span>
@@ -46,7 +53,7 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
               {detail}
               {parts?.map((part, at) => (
                 <span key={href(part.place)}>
-                  {at === 0 ? ': ' : ', '}
+                  {at === 0 ? ' It affects ' : ', '}
                   <a class="link" href={href(part.place)}>
                     {part.title}
                   </a>

@@ -107,7 +107,12 @@ export function printable(text: string): string {
 }
 
 export function oneLine(value: unknown): string {
-  return inspected(value, Number.POSITIVE_INFINITY).replace(/\s*\n\s*/g, ' ');
+  // A pattern such as `\s*\n` would take quadratic time for a long run of spaces.
+  const lines = inspected(value, Number.POSITIVE_INFINITY).split('\n');
+  return lines
+    .map((line) => line.trim())
+    .filter((line) => line !== '')
+    .join(' ');
 }
 
 function inspected(value: unknown, breakLength: number): string {

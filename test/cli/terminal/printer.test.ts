@@ -65,3 +65,10 @@ test.each([
   new Printer({ write: (line) => written.push(line) }, isJson).value({ name: 'a\u202eb' });
   expect(written).toEqual([text]);
 });
+
+test('a change is printed on one line, and keeps a long run of spaces inside a string', () => {
+  const spaces = ' '.repeat(1_000_000);
+  const error = Object.assign(new Error(), { stack: 'no card\n\n    at pay' });
+  const text = printed((printer) => printer.change({ text: `a${spaces}b`, error }));
+  expect(text.replace(spaces, '_')).toBe("{ text: 'a_b', error: no card at pay }\n");
+});

@@ -160,7 +160,8 @@ groups:
 
       # A peer that stops gracefully goes to another state. The metric does not name the peer, so
       # three peers that crash once each also count. A series begins at the first loss, and
-      # `increase` misses its first value, so the second half covers a series that is new.
+      # `increase` misses its first value, so the second half covers a series that is new, on a
+      # node that has reported before. It cannot test `up`, which pushed metrics do not have.
       - alert: ChartmeshPeerFlapping
         expr: |
           max by (job) (
@@ -168,7 +169,7 @@ groups:
             or (
               chartmesh_peer_transitions_total{from="connected", to="disconnected.waiting"} >= 3
               unless chartmesh_peer_transitions_total offset 5m
-              and on (job, instance) up offset 5m == 1
+              and on (job, instance) {__name__=~"chartmesh_.+"} offset 5m
             )
           )
         labels: { severity: warning }

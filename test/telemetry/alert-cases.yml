@@ -262,8 +262,8 @@ tests:
             exp_annotations:
               summary: 70% of the calls of users/get cannot start on a
               description: "See `chartmesh doctor`. Add replicas, or check what the method waits for."
-  # `shop` has had a loss before, and `fresh` has not. `deploy` stops its nodes gracefully, `twice`
-  # has too few losses, and `unseen` has old losses but was not scraped before.
+  # `shop` has had a loss before, and `fresh` has not. Neither has the series `up`. `deploy` stops its
+  # nodes gracefully, `twice` has too few losses, and `unseen` has old losses but was not scraped before.
   - interval: 1m
     input_series:
       - series: 'chartmesh_peer_transitions_total{job="shop", instance="a", from="connected", to="disconnected.waiting"}'
@@ -272,7 +272,7 @@ tests:
         values: 1x6 6x7
       - series: 'chartmesh_peer_transitions_total{job="fresh", instance="a", from="connected", to="disconnected.waiting"}'
         values: _x7 4x7
-      - series: 'up{job="fresh", instance="a"}'
+      - series: 'chartmesh_link_bytes_total{job="fresh", instance="a", direction="sent"}'
         values: 1x14
       - series: 'chartmesh_peer_transitions_total{job="deploy", instance="a", from="connected", to="disconnected.left"}'
         values: 1x6 6x7

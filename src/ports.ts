@@ -20,6 +20,8 @@ export interface Clock {
   wallNow(): number;
   /** How long the event loop has run code instead of waiting, in total. Missing if unknown. */
   readonly busyMs?: (() => number) | undefined;
+  /** The value of `now` at the end of a simulation's latest `skip`. @internal */
+  readonly skippedUntilMs?: number;
   setTimeout(fire: () => void, delayMs: number): Timer;
   clearTimeout(timer: Timer): void;
   /** Lets the process exit while this timer is pending. @internal */

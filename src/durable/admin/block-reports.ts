@@ -57,12 +57,12 @@ export class BlockReports {
     return [...new Set(this.#attempts.recent(sinceMs).map(nameOf))].slice(0, MAX_NAMED_STEPS);
   }
 
-  stalled({ sinceMs, forMs }: Stall, leaseMs: number): void {
+  stalled({ sinceMs, forMs, isSkipped }: Stall, leaseMs: number): void {
     if (sinceMs < this.#handledUntilMs) return;
     this.#handledUntilMs = sinceMs + forMs;
     const longest = this.#longest;
     this.#longest = null;
-    if (forMs < leaseMs * REPORTED_SHARE) return;
+    if (isSkipped || forMs < leaseMs * REPORTED_SHARE) return;
     const running = this.#attempts.recent(sinceMs);
     const attempt = longest?.attempt ?? running[0];
     if (attempt === undefined) {

@@ -17,6 +17,8 @@ export interface Stall {
   readonly forMs: number;
   /** True if code ran for most of that time. False for an idle process that was paused. */
   readonly isBlock: boolean;
+  /** Set if a simulation has skipped that time, which is no fault of the application. */
+  readonly isSkipped?: boolean;
 }
 
 /** Detects a blocked event loop or a paused process by the lateness of a timer. */
@@ -58,6 +60,8 @@ export class StallWatch {
     const busyBeforeMs = this.#busyMs;
     this.start();
     const isBlock = this.#busyMs - busyBeforeMs > stall.forMs / 2;
-    if (stall.forMs >= TICK_MS) this.#stalled({ ...stall, isBlock });
+    const isSkipped = (this.#clock.skippedUntilMs ?? Number.NEGATIVE_INFINITY) > stall.sinceMs;
+    if (stall.forMs >= TICK_MS)
+      this.#stalled({ ...stall, isBlock, ...(isSkipped && { isSkipped }) });
   }
 }

@@ -31,6 +31,8 @@ export class NodeClock implements Clock {
   readonly name: string;
   /** When the node's host booted. Each simulated node runs on its own host. */
   readonly machineStartedAt: number;
+  /** @internal */
+  skippedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #clock: SharedClock;
   #wallOffsetMs: number;
   #state: 'running' | 'frozen' | 'stopped' = 'running';

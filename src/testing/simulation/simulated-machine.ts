@@ -212,6 +212,12 @@ export class SimulatedMachine implements SimulatedNode {
     this.#host.connectivityChanged();
   }
 
+  /** Thaws the process, which must not report the skipped time as a blocked event loop. */
+  endSkip(): void {
+    if (this.#run) this.#run.clock.skippedUntilMs = this.#run.clock.now();
+    this.thaw();
+  }
+
   /** Shifts the machine's wall clock. Later processes on the machine keep the offset. */
   jumpWall(byMs: number): void {
     if (this.#run) this.#run.clock.jumpWall(byMs);

@@ -124,7 +124,7 @@ export class Simulation extends SimulatedWorld {
       this.note(`skip ${idleMs} ms`);
       for (const machine of machines) machine.freeze();
       await this.advance(idleMs);
-      for (const machine of machines) machine.thaw();
+      for (const machine of machines) machine.endSkip();
     }
   }
 

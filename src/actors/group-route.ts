@@ -47,7 +47,7 @@ export interface RouteRules {
 }
 
 /** If a large group is overloaded, asking all its members would multiply the load. */
-const MAX_BUSY_MEMBERS = 4;
+export const MAX_BUSY_MEMBERS = 4;
 
 const NONE: readonly never[] = [];
 

@@ -74,7 +74,7 @@ Filters:
   --state NAME           instances in this state
   --older TIME           instances in their state for longer than this: 30s, 10m, 1h30m, 2d, 1w
   --key-prefix TEXT      entities whose key begins with this text
-  --status NAME          entities that are queued, running, delayed, active, done or halted
+  --status NAME          queued, running, delayed, active, done, halted or unreadable entities
   --halted               entities that are halted after an error
   --failed               jobs (sequences) that have ended as failed
   --cause TEXT           halted entities, or the selected failed jobs, whose error contains this

@@ -1,6 +1,7 @@
 /** Reports what overloads one replica: as warnings, and in its report for tools. */
 import type { ActorNode } from '../actors/actor-node.ts';
 import { preview } from '../errors.ts';
+import { RecentCount } from '../inspect/recent-count.ts';
 import {
   type LoadCause,
   type MethodOverload,
@@ -10,7 +11,6 @@ import {
 import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
 import type { Slots } from './concurrency.ts';
-import { RecentCount } from './recent-count.ts';
 import { pendingCallsOf } from './replica-health.ts';
 
 const RECENT_MS = RECENT_MINUTES * 60_000;

@@ -1,5 +1,6 @@
 /** Counts the calls and failures of one replica, for `ls services`, `doctor` and the console. */
 import { shortened } from '../errors/short-text.ts';
+import { RecentCount } from '../inspect/recent-count.ts';
 import {
   type CallFailure,
   RECENT_MINUTES,
@@ -7,7 +8,6 @@ import {
 } from '../inspect/service-reports.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { Clock } from '../ports.ts';
-import { RecentCount } from './recent-count.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -40,6 +40,8 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
 
 /** The parts of messages that released tests expect, each with today's wording. */
 const REWORDED: readonly (readonly [string, string])[] = [
+  ['remedy}no problem in the nodes', 'remedy}problems found'],
+  ['no problem in the nodes', 'only warnings'],
   ['to run without a secret, omit the option', 'set the variable or the file that it comes from'],
   [
     'must implement Standard Schema v1 (https://standardschema.dev)',

@@ -150,7 +150,7 @@ test('entities of 24 kinds that halt with the same error are reported as one pro
   expect((await cli('doctor')).stdout.match(/^\S[^;\n]*/gm)).toEqual([
     '24 halted by: status 503 for request …',
     'k0: 1 halted',
-    'no problem in the nodes',
+    'problems found',
   ]);
   const { stdout } = await cli('doctor', '--json');
   expect(

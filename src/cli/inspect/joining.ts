@@ -1,6 +1,6 @@
 /**
- * What `doctor` says about the way in which nodes find each other. None of these notes changes the
- * exit code, because each of the conditions can be intended or temporary.
+ * What `doctor` says about the way in which nodes find and call each other. These are only
+ * warnings, because each of the conditions can be intended or temporary.
  */
 import { ClusterError } from '../../errors.ts';
 import { nodeFindingsIn } from '../../operations/diagnosis/node-findings.ts';
@@ -45,14 +45,15 @@ export function splitNotes(visits: readonly Visit[]): readonly Note[] {
   return [{ lines, record: { clusters } }];
 }
 
-/** Reports nodes that wait for peers, failing rooms and flapping peers. */
+/** Reports nodes that wait for peers, failing rooms, flapping peers and timeouts. */
 export function nodeNotes(examined: readonly Examined[]): readonly Note[] {
   return nodeFindingsIn(examined).flatMap((found) => {
     const wording = nodeWording(found, TERMINAL);
-    const { type: _, ...fields } = found;
+    const { type, ...fields } = found;
     const record =
       found.type === 'flapping' ? { flapping: found.flapping, reportedBy: found.nodes } : fields;
-    return wording ? { lines: linesOf(wording), record } : [];
+    const trouble = type === 'timeouts' && { trouble: type };
+    return wording ? { lines: linesOf(wording), record: { ...trouble, ...record } } : [];
   });
 }
 

@@ -2,7 +2,11 @@
 import { shortened } from '../../errors/short-text.ts';
 import { ClusterError } from '../../errors.ts';
 import { SERVICES } from '../../limits/services.ts';
-import { conditionOf, serviceFindingsIn } from '../../operations/diagnosis/service-findings.ts';
+import {
+  conditionOf,
+  isPast,
+  serviceFindingsIn,
+} from '../../operations/diagnosis/service-findings.ts';
 import { serviceWording } from '../../operations/diagnosis/service-wording.ts';
 import { someNames, TERMINAL } from '../../operations/diagnosis/wording.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
@@ -44,7 +48,8 @@ export async function listServices(call: Call): Promise<void> {
   if (call.kind === '') printReplicas(call, services);
   else printMethods(call, services);
   for (const found of serviceFindingsIn({ services, groups: [] })) {
-    call.warn(new ServiceTroubleError(serviceWording(found, TERMINAL).title));
+    const report = isPast(found) ? call.note : call.warn;
+    report(new ServiceTroubleError(serviceWording(found, TERMINAL).title));
   }
 }
 
@@ -148,9 +153,15 @@ function printMethods({ printer }: Call, services: readonly SurveyedService[]): 
     const unsure = replicas.flatMap(({ node, report }) =>
       report && report.failingMethods.length < SERVICES.maxReportedMethods ? [] : node,
     );
+    const overloaded = serviceFindingsIn({
+      services: [{ name: service, methods, replicas }],
+      groups: [],
+    }).flatMap((found) =>
+      found.trouble === 'overloaded_replica' && !isPast(found) ? found.methods : [],
+    );
     return methods.map((each) => {
       const { name: method, ...rest } = each;
-      return { service, method, status: statusOf(each, unsure), ...rest };
+      return { service, method, status: statusOf(each, unsure, overloaded), ...rest };
     });
   });
   printer.list(
@@ -164,8 +175,13 @@ function printMethods({ printer }: Call, services: readonly SurveyedService[]): 
   );
 }
 
-function statusOf({ missed, failingOn, nodes }: SurveyedMethod, unsure: readonly string[]): string {
+function statusOf(
+  { name, missed, failingOn, nodes }: SurveyedMethod,
+  unsure: readonly string[],
+  overloaded: readonly string[],
+): string {
   if (missed) return 'missing';
   if (failingOn.length > 0) return 'failing';
+  if (overloaded.includes(name)) return 'overloaded';
   return nodes.some((node) => unsure.includes(node)) ? 'unknown' : 'ok';
 }

@@ -3,6 +3,7 @@
 import type { AskOptions } from '../../actors/association/association.ts';
 import { isActorName } from '../../actors/names/entry.ts';
 import { entities } from '../../durable/entities.ts';
+import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
 import { limits } from '../../durable/limits.ts';
 import { storedHistory } from '../../durable/query/history.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
@@ -188,8 +189,13 @@ export async function findViews(
   const slash = target.indexOf('/');
   if (slash < 1) return [];
   const kind = target.slice(0, slash);
+  const key = target.slice(slash + 1);
   const machines = [`entity:${kind}`, `actor:${kind}`, `keyed:${kind}`];
-  return reader.find(target.slice(slash + 1), { ...options, machines, node: only });
+  return reader.find(key, { ...options, machines, node: only }).catch((error: unknown) => {
+    // The nodes refuse to look up an invalid key of an entity, so trying again would not help.
+    if (error instanceof NotKnownError) checkKey(key);
+    throw error;
+  });
 }
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {

@@ -1,7 +1,6 @@
 /** Lays out the problems that were found in kinds for `ls` and `doctor`. */
 
 import { ClusterError } from '../../errors.ts';
-import type { Cause } from '../../inventory/causes.ts';
 import { scheduledKindOf } from '../../inventory/schedules.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
@@ -10,6 +9,7 @@ import {
   machineFindingsIn,
 } from '../../operations/diagnosis/machine-findings.ts';
 import {
+  atMostOnceRemedy,
   causeFilter,
   machineWording,
   misspeltRemedy,
@@ -112,16 +112,37 @@ function countOf(finding: Worded): number {
 const IF_RETRY_FAILS =
   'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
 
+/** The causes of halts that a plain retry does not end. */
+export interface SampledCauses {
+  /** Their entities have kept the output of a successful step. */
+  readonly withOutputs: ReadonlySet<KindTrouble['causes'][number]>;
+  /** Their entities have made an `atMostOnce` call whose outcome is unknown. */
+  readonly atMostOnce: ReadonlySet<KindTrouble['causes'][number]>;
+}
+
+/** Advises against a retry for the entities that have halted in an `atMostOnce` call. */
+export function withSampledRemedy(
+  trouble: KindTrouble,
+  { atMostOnce }: SampledCauses,
+): KindTrouble {
+  const { kind, count, causes, remedy } = trouble;
+  const calls = causes.filter((cause) => atMostOnce.has(cause));
+  const [key] = calls[0]?.keys ?? [];
+  if (key === undefined) return trouble;
+  const own = atMostOnceRemedy(`${kind}/${key}`);
+  const others = calls.reduce((left, cause) => left - cause.count, count);
+  return { ...trouble, remedy: others > 0 ? `${own}. For the other entities: ${remedy}` : own };
+}
+
 /**
  * Formats the problems for `doctor`. A cause that has halted entities of several kinds is listed
- * only once. `withOutputs` contains the causes whose entities have kept the output of a successful
- * step.
+ * only once.
  */
 export function troubleLines(
   machines: readonly MachineTotal[],
   now: number,
   unserved: readonly Unserved[],
-  withOutputs: ReadonlySet<Omit<Cause, 'isUnreadable'>>,
+  sampled: SampledCauses,
 ): readonly string[] {
   const { shared, others } = condensed(machineFindingsIn(machines, now));
   const { group, singles } = groupUnserved(unservedOf(machines, unserved));
@@ -132,38 +153,25 @@ export function troubleLines(
     ),
   ];
   const blocks = [
-    ...shared.map((halt) =>
-      sharedLines(
-        halt,
-        halt.parts.some(({ cause }) => withOutputs.has(cause)),
-      ),
-    ),
+    ...shared.map((halt) => sharedLines(halt, sampled)),
     ...(group ? [[group.message, ...group.items, group.hint]] : []),
-    ...own.map((each) => [
-      each.says,
-      ...causeLines(each),
-      ...remedyLines(
-        each,
-        each.causes.filter((cause) => withOutputs.has(cause)),
-      ),
-      ...(each.trouble === 'halted' ? [IF_RETRY_FAILS] : []),
-    ]),
+    ...own.map((each) => [each.says, ...causeLines(each), ...remedyLines(each, sampled)]),
   ];
   return blocks.flatMap((lines) => lines.map((line, at) => (at === 0 ? line : `  ${line}`)));
 }
 
-function remedyLines(
-  { kind, count, remedy }: KindTrouble,
-  withOutputs: KindTrouble['causes'],
-): readonly string[] {
-  if (withOutputs.length === 0) return [remedy];
+function remedyLines(trouble: KindTrouble, sampled: SampledCauses): readonly string[] {
+  const { kind, count, causes, remedy } = withSampledRemedy(trouble, sampled);
+  if (trouble.trouble !== 'halted' || remedy !== trouble.remedy) return [remedy];
+  const withOutputs = causes.filter((cause) => sampled.withOutputs.has(cause));
+  if (withOutputs.length === 0) return [remedy, IF_RETRY_FAILS];
   const lines = withOutputs.flatMap(({ text }) =>
     outputLines(`chartmesh retry ${quoted(kind)} ${causeFilter(text)}`),
   );
   const others = withOutputs.reduce((left, cause) => left - cause.count, count);
   // The general retry command also selects the entities with kept outputs, so it needs
   // `--outputs use` in case those are from another version.
-  return others > 0 ? [...lines, `${remedy} --outputs use`] : lines;
+  return [...lines, ...(others > 0 ? [`${remedy} --outputs use`] : []), IF_RETRY_FAILS];
 }
 
 function outputLines(command: string): readonly string[] {
@@ -171,14 +179,20 @@ function outputLines(command: string): readonly string[] {
   return ['A step has succeeded, and its output is kept. Retry in one of two ways:', ...choices];
 }
 
-function sharedLines(halt: SharedHalt, hasOutputs: boolean): readonly string[] {
+function sharedLines(halt: SharedHalt, sampled: SampledCauses): readonly string[] {
   const kinds = halt.parts.map(({ machine, cause }) => {
     const kind = kindOfMachine(machine) ?? machine;
     return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
   });
   const { title, remedy } = sharedHaltWording(halt, TERMINAL);
+  const call = halt.parts.find(({ cause }) => sampled.atMostOnce.has(cause));
+  const hasOutputs = halt.parts.some(({ cause }) => sampled.withOutputs.has(cause));
+  const warning = call && atMostOnceRemedy(`${kindOfMachine(call.machine)}/${call.cause.keys[0]}`);
+  if (warning && halt.parts.every(({ cause }) => sampled.atMostOnce.has(cause))) {
+    return [title, ...kinds, warning];
+  }
   const advice = hasOutputs ? outputLines(`chartmesh retry ${causeFilter(halt.text)}`) : [remedy];
-  return [title, ...kinds, ...advice, IF_RETRY_FAILS];
+  return [title, ...kinds, ...advice, warning ?? IF_RETRY_FAILS];
 }
 
 function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {

@@ -1,5 +1,5 @@
 /** The views of services and of plain groups. */
-import { conditionOf } from '../../operations/diagnosis/service-findings.ts';
+import { conditionOf, refusedCallsOf } from '../../operations/diagnosis/service-findings.ts';
 import type { SurveyedService } from '../../operations/inventory/service-survey.ts';
 import { serviceProblems } from '../problems/services.ts';
 import type {
@@ -61,7 +61,7 @@ function overloadedOn({ replicas }: SurveyedService): readonly string[] {
   );
 }
 
-type Count = 'calls' | 'running' | 'streams' | 'waiting' | 'recentRefusals' | 'recentFailures';
+type Count = 'calls' | 'running' | 'streams' | 'waiting' | 'recentFailures';
 
 function summaryOf({ name, replicas, methods }: SurveyedService): ServiceSummary {
   const reports = replicas.flatMap(({ report }) => report ?? []);
@@ -82,7 +82,7 @@ function summaryOf({ name, replicas, methods }: SurveyedService): ServiceSummary
     running: sum('running'),
     streams: sum('streams'),
     waiting: sum('waiting'),
-    recentRefusals: sum('recentRefusals'),
+    recentRefusals: reports.length === 0 ? null : refusedCallsOf(reports),
     recentFailures: sum('recentFailures'),
   };
 }

@@ -1,5 +1,7 @@
 /** This node's cache of shard owners. A request sent to the wrong node returns with a redirect. */
+
 import type { Endpoint } from '../../actors/endpoints/endpoints.ts';
+import { StoreError } from '../../errors/stores.ts';
 import { ALL_LIMITS } from '../machine/limit.ts';
 import { readMessage } from '../ownership/messages.ts';
 import type { LeaseRow, ShardClaim } from '../store/entity-store.ts';
@@ -71,6 +73,13 @@ export class Routes {
   /** Whether the last node that announced the kind served it from a store other than `storeId`. */
   isElsewhere(kind: string, storeId: string): boolean {
     return (this.#lastStores.get(kind) ?? storeId) !== storeId;
+  }
+
+  /** The kinds whose start has failed for good. A store that is merely unavailable is retried. */
+  get refusals(): readonly (readonly [kind: string, error: unknown])[] {
+    return [...this.#problems].filter(
+      ([, error]) => !(error instanceof StoreError && error.retryable),
+    );
   }
 
   failed(kind: string, problem: unknown): void {

@@ -160,6 +160,14 @@ export function isFault(type: MachineFinding['type']): boolean {
 }
 
 /**
+ * Whether work has stopped until somebody acts. Such a finding fails `doctor` even without
+ * `--strict`, and its Prometheus alert is critical.
+ */
+export function isCritical(type: MachineFinding['type']): boolean {
+  return type === 'halted' || type === 'unreadable' || type === 'unserved';
+}
+
+/**
  * Whether the finding fails `doctor --strict`. A paused schedule does not, because it is
  * deliberate. Nor do schedules that differ during a deploy, or failed jobs, which their kind
  * allows.

@@ -132,6 +132,11 @@ export function sharedHaltWording({ text, count }: SharedHalt, to: Audience): Wo
   return { title, evidence: [], remedy: retryRemedy(causeFilter(text), to) };
 }
 
+/** The remedy for halts in an `atMostOnce` call, which a retry of many entities never repeats. */
+export function atMostOnceRemedy(example: string): string {
+  return `An \`atMostOnce\` call may have taken effect. Ask the provider about each such entity, and record the outcome with \`chartmesh resolve\`. To see the call, run: chartmesh show ${quoted(example)}`;
+}
+
 /** `selection` contains the arguments with which `chartmesh retry` selects the entities. */
 function retryRemedy(selection: string, { tool }: Audience): string {
   return `Fix the cause, then ${tool === 'console' ? 'retry.' : `run: chartmesh retry ${selection}`}`;

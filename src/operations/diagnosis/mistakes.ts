@@ -66,6 +66,10 @@ const MISTAKES = {
     remedy:
       'Give all nodes the same form of `tls`, and certificates that name the host or the node: see docs/cluster/tls.md.',
   },
+  refused_kind: {
+    says: 'the node could not start a kind',
+    remedy: 'The node runs no entities of that kind. Fix the cause, and restart the node.',
+  },
   busy: { says: 'it is not accepting connections', remedy: 'Try again in a moment.' },
 } as const;
 
@@ -114,6 +118,12 @@ export function nodeFinding(found: NodeFinding, to: Audience = TERMINAL): Findin
       const mistake = Object.entries(BY_REASON).find(([name]) => name === found.reason)?.[1];
       return mistake ? finding(mistake, to.nameOf(found.node), found.text) : null;
     }
+    case 'refused_kind':
+      return {
+        ...finding(found.type, to.nameOf(found.node), found.error),
+        says: `the node could not start the kind ${found.kind}`,
+      };
+    case 'timeouts':
     case 'waiting':
     case 'failing_rooms':
     case 'flapping':
@@ -139,8 +149,9 @@ export function mistakeWording({ at, says, cause, remedy }: Finding): Wording {
 
 /**
  * The key by which mistakes are deduplicated. Several nodes may report the same mistake, but a
- * problem with the store is listed for each node.
+ * problem with the store or with a kind is listed for each node.
  */
-export function subjectOf({ mistake, at, cause }: Finding): string {
-  return `${mistake} ${mistake === 'store' ? at : ''} ${cause}`;
+export function subjectOf({ mistake, at, says, cause }: Finding): string {
+  const isOwn = mistake === 'store' || mistake === 'refused_kind';
+  return `${mistake} ${isOwn ? `${at} ${says}` : ''} ${cause}`;
 }

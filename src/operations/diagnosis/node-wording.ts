@@ -1,6 +1,7 @@
 /** The title and the remedy of the nodes' reports that are not mistakes in a configuration. */
 import { FAILING_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
 import { flappingAdvice, lossesText } from '../../inspect/flapping.ts';
+import { RECENT_MINUTES } from '../../inspect/service-reports.ts';
 import type { NodeFinding } from './node-findings.ts';
 import { type Audience, someNames, type Wording } from './wording.ts';
 
@@ -30,6 +31,15 @@ export function nodeWording(found: NodeFinding, { nameOf }: Audience): Wording |
         remedy: `${flappingAdvice(flapping)}.`,
       };
     }
+    case 'timeouts':
+      return {
+        title: `${found.kind}: ${found.timeouts} of ${found.calls} recent calls have timed out`,
+        evidence: [
+          `in the last ${RECENT_MINUTES} min, from ${someNames(found.callers.map(nameOf))}`,
+        ],
+        remedy:
+          'Check the load of its nodes and of its store, whether one key gets most of the events, and whether its machine replies to each ask. Otherwise raise `timeoutMs`.',
+      };
     default:
       return null;
   }

@@ -1,4 +1,5 @@
 /** Decides what is a problem in services and groups. */
+import { MAX_BUSY_MEMBERS } from '../../actors/group-route.ts';
 import {
   type CallFailure,
   type LoadCause,
@@ -50,8 +51,8 @@ interface EmptyGroup extends MissedCalls {
 /** `doctor --json` prints these objects, so their fields must not change. */
 export type ServiceFinding = FailingReplica | OverloadedReplica | MissingReplica | EmptyGroup;
 
-/** An overload explains only the failures that follow it within this time. */
-const EXPLAINS_MS = 60_000;
+/** How long an overload counts as present, and explains failures, after it was last observed. */
+const LASTS_MS = 60_000;
 
 /** Failing replicas come first, then overloaded ones, then whatever has missed the most calls. */
 export function serviceFindingsIn({ services, groups }: ServiceSurvey): readonly ServiceFinding[] {
@@ -70,7 +71,33 @@ export function isConsequence(found: ServiceFinding): boolean {
 /** The state of a replica as people are shown it. */
 export function conditionOf(report: ReplicaReport): 'failing' | 'overloaded' | 'ok' {
   if (report.isFailing && !failsFromLoad(report)) return 'failing';
-  return report.overloads?.length ? 'overloaded' : 'ok';
+  if (report.isFailing && !isOld(report.lastFailure)) return 'overloaded';
+  const { overloads = [], waiting = 0 } = report;
+  return overloads.some(({ agoMs }) => !hasPassed({ agoMs, waiting })) ? 'overloaded' : 'ok';
+}
+
+/** Whether the finding belongs to an overload that has ended, and so is no longer a fault. */
+export function isPast(found: ServiceFinding): boolean {
+  if (found.trouble === 'overloaded_replica') return hasPassed(found);
+  return found.trouble === 'failing_replica' && isConsequence(found) && isOld(found.lastFailure);
+}
+
+function isOld(failure: CallFailure | null): boolean {
+  return failure === null || failure.agoMs >= LASTS_MS;
+}
+
+function hasPassed({ agoMs, waiting }: Pick<OverloadedReplica, 'agoMs' | 'waiting'>): boolean {
+  return waiting === 0 && agoMs >= LASTS_MS;
+}
+
+/**
+ * The fewest calls that explain the refusals of these replicas. A refused call tries another
+ * replica, so the sum of the refusals would count it several times.
+ */
+export function refusedCallsOf(reports: readonly ReplicaReport[]): number {
+  const counts = reports.map(({ recentRefusals = 0 }) => recentRefusals);
+  const sum = counts.reduce((total, count) => total + count, 0);
+  return Math.max(Math.ceil(sum / MAX_BUSY_MEMBERS), ...counts);
 }
 
 function failingIn({ name: service, replicas }: SurveyedService): readonly FailingReplica[] {
@@ -94,7 +121,7 @@ function recentBugOf({ lastBug }: ReplicaReport): CallFailure | null {
 function failsFromLoad(report: ReplicaReport): boolean {
   const { overloads = [], failingMethods, lastFailure } = report;
   if (lastFailure === null || recentBugOf(report) !== null) return false;
-  const causes = overloads.filter(({ agoMs }) => agoMs <= lastFailure.agoMs + EXPLAINS_MS);
+  const causes = overloads.filter(({ agoMs }) => agoMs <= lastFailure.agoMs + LASTS_MS);
   return [lastFailure.method, ...failingMethods].every((failing) =>
     causes.some(
       ({ cause, method }) => cause === 'self_calls' || (cause === 'overruns' && method === failing),

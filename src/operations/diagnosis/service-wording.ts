@@ -1,7 +1,7 @@
 /** The title and the remedy of each problem in a service or a group. */
 import { type CallFailure, type LoadCause, RECENT_MINUTES } from '../../inspect/service-reports.ts';
 import { elapsedText } from '../../support/durations.ts';
-import { isConsequence, type ServiceFinding } from './service-findings.ts';
+import { isConsequence, isPast, type ServiceFinding } from './service-findings.ts';
 import { type Audience, someNames, type Wording } from './wording.ts';
 
 const REMEDIES = {
@@ -33,7 +33,7 @@ function titleOf(found: ServiceFinding, { nameOf, quote }: Audience): string {
   const subject = `service ${quote(found.service)}`;
   const methods = someNames(found.methods.map(quote));
   if (found.trouble === 'overloaded_replica') {
-    return `${subject}: overloaded on ${nameOf(found.node)}, in ${methods}`;
+    return `${subject}: ${isPast(found) ? 'was ' : ''}overloaded on ${nameOf(found.node)}, in ${methods}`;
   }
   if (found.trouble !== 'failing_replica') return `${subject}: calls of ${methods} find no replica`;
   const calls = found.methods.length === 1 ? `calls of ${methods}` : 'calls';

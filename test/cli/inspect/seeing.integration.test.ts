@@ -16,7 +16,7 @@ const cells = (text: string) =>
     .split('\n')
     .map((line) => line.split(/ {2,}/));
 
-test('`ls` and `doctor` report halted entities, and fail for them only with `--strict`', async () => {
+test('`ls` and `doctor` report halted entities, but `ls` fails for them only with `--strict`', async () => {
   const { cli, node } = await shopOn();
   const remedy = 'Fix the cause, then run: chartmesh retry orders --halted';
   const stderr = `chartmesh: orders: 1 halted: no currency: EURO\n${remedy}\n`;
@@ -26,9 +26,9 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
     '  1 by: no currency: EURO (orders/o-1)',
     `  ${remedy}`,
     '  If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.',
-    `no problem in the nodes; nodes that answer: ${node.id}\n`,
+    `problems found; nodes that answer: ${node.id}\n`,
   ].join('\n');
-  expect(await cli('doctor')).toEqual({ code: 0, stdout, stderr: '' });
+  expect(await cli('doctor')).toEqual({ code: 1, stdout, stderr: '' });
   expect(await cli('doctor', '--strict')).toEqual({ code: 1, stdout, stderr: '' });
   expect((await cli('ls', '--strict')).code).toBe(1);
 });

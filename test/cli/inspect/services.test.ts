@@ -102,7 +102,7 @@ test('`doctor` reports a failing replica with its bug, and exits with 1 only wit
       ` last bug, in find, 0 s ago: ${BUG}`,
       expect.stringMatching(BUG_LOCATION),
       ' Check that node and the systems that its methods call, then fix the cause or roll back.',
-      expect.stringMatching(/^no problem in the nodes/),
+      expect.stringMatching(/^only warnings/),
     ],
   });
   expect((await run(web, 'doctor --strict')).code).toBe(1);
@@ -138,7 +138,7 @@ test('`doctor` calls an overloaded replica overloaded, and exits with 1 only wit
       'service search: overloaded on a, in find',
       ' last seen 0 s ago; 2 waiting, 3 refused and 0 failed in the last 5 min',
       expect.stringContaining('Add replicas, or make the method faster'),
-      expect.stringMatching(/^no problem in the nodes/),
+      expect.stringMatching(/^problems found/),
     ],
   });
   expect(JSON.parse((await run(node, 'doctor --json')).lines[0] ?? '')).toMatchObject({
@@ -165,6 +165,7 @@ test('`ls services` shows an overload with the waiting and refused calls, and th
     recentRefusals: 3,
     overloads: [{ method: 'find', cause: 'overloaded' }],
   });
+  expect((await run(node, 'ls services search')).lines).toContain('find overloaded a');
 });
 
 test('`ls services` has a column for streams only while some are open', async () => {
@@ -192,7 +193,7 @@ test('if calls outlast their callers, `doctor` advises `concurrency`, and --json
       'service search: overloaded on a, in find',
       ' last seen 0 s ago; 0 waiting, 0 refused and 10 failed in the last 5 min',
       expect.stringContaining('pass the size of that pool as `concurrency`'),
-      expect.stringMatching(/^no problem in the nodes/),
+      expect.stringMatching(/^problems found/),
     ],
   });
   const { lines } = await run(node, 'doctor --json');
@@ -231,7 +232,7 @@ test('an empty group that is asked is reported, and fails `doctor --strict`', as
   await expect(web.cluster.actors.group('pricing').ask(1)).rejects.toThrow();
   const { code, lines } = await run(web, 'doctor --strict');
   expect(code).toBe(1);
-  expect(lines.at(-1)).toMatch(/^no problem in the nodes/);
+  expect(lines.at(-1)).toMatch(/^problems found/);
   expect(lines.slice(0, 2)).toEqual([
     'group pricing: asks find no member',
     ' 1 failed, the last 0 s ago, from web',

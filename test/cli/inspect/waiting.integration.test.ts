@@ -27,6 +27,7 @@ const CARRIER = [
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',
   "  to avoid resolving a later call by mistake, add: --idempotency-key 'carriers/a/KEY'",
   'to cancel it with an event: chartmesh retry carriers/a --event EVENT',
+  'the nodes accept such commands only if they have `guestsMayManage: true`',
 ];
 
 async function expectExplained(cli: (...args: string[]) => ReturnType<typeof callProgram>) {

@@ -113,7 +113,7 @@ test('`ls` and `doctor` report a stored kind that no node serves, if a node serv
   expect(await cli('ls')).toMatchObject({ code: 0, stderr: `chartmesh: ${says}${remedy}` });
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 1,
-    stdout: `${says}  ${remedy}no problem in the nodes; nodes that answer: ${node.id}\n`,
+    stdout: `${says}  ${remedy}problems found; nodes that answer: ${node.id}\n`,
   });
 });
 

@@ -16,7 +16,7 @@ describe.each([
     await jobs.create('a');
     await expect.poll(() => calls).toHaveLength(1);
     await jobs.forget('a');
-    const report = `step resize hold 1 of the permits of ${owner}\n.* jobs/a\n.*releaseAfterMs.*\nno problem in the nodes`;
+    const report = `step resize hold 1 of the permits of ${owner}\n.* jobs/a\n.*releaseAfterMs.*\nonly warnings`;
     await expect
       .poll(() => cli('doctor'))
       .toMatchObject({ code: 0, stdout: expect.stringMatching(report) });

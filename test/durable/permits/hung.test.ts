@@ -66,7 +66,7 @@ test('hung permits alone do not fail doctor --strict', async () => {
   const { cli } = await openShop();
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/hold 2 of the permits.*no problem in the nodes/s),
+    stdout: expect.stringMatching(/hold 2 of the permits.*only warnings/s),
   });
 });
 

@@ -35,7 +35,7 @@ async function expectAsShown(node: LocalNode, shown: string) {
     const told = stderr.replace(/^\d+ of \d+ entities done\n/gm, '');
     return [code, asOnThePage(`${line}\n${told}${stdout}`)];
   };
-  const expected = [0, asOnThePage(shown)];
+  const expected = [shown.includes('\nproblems found') ? 1 : 0, asOnThePage(shown)];
   // Commands that change entities run once. The charges that they resume continue after the command
   // has ended. A person would type the next command only later, so the other commands are polled.
   if (['retry', 'repair', 'resolve', 'reopen'].includes(args[0] ?? ''))

@@ -47,7 +47,7 @@ async function expectReports(a: ChildNode, peer: string, cause: string, advice: 
   expect(doctor.stdout).toMatch(
     new RegExp(`^${peer} is flapping: it ${losses(4)}\n  reported by .*\n  ${advice}`, 'm'),
   );
-  expect(doctor.stdout).toMatch(/^no problem in the nodes/m);
+  expect(doctor.stdout).toMatch(/^only warnings/m);
   expect(doctor.code).toBe(0);
   expect(problems).toContainEqual(
     expect.objectContaining({

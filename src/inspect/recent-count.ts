@@ -1,5 +1,5 @@
-import { RECENT_MINUTES } from '../inspect/service-reports.ts';
 import type { Clock } from '../ports.ts';
+import { RECENT_MINUTES } from './service-reports.ts';
 
 const MINUTE_MS = 60_000;
 

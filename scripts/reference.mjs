@@ -12,7 +12,7 @@ import { pagesOf, withAnchors } from './reference/pages.mjs';
 import { readRules, withRules } from './reference/rules.mjs';
 
 /** TypeDoc needs the compiler's API, which TypeScript 7 lacks. So it has a folder of its own. */
-const TOOLS = ['typedoc@0.28.20', 'typedoc-plugin-markdown@4.14.1', 'typescript@6.0.3'];
+const TOOLS = ['typedoc@0.28.20', 'typedoc-plugin-markdown@4.14.2', 'typescript@6.0.3'];
 const FOLDER = 'docs/reference';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));

@@ -10,7 +10,7 @@ import { sidebar } from './site/sidebar.mjs';
 import { siteFiles } from './site/sources.mjs';
 
 /** Only the site needs these, so they have a folder of their own, like TypeDoc. */
-const TOOLS = ['vitepress@1.6.4', 'vite@5.4.21', 'vue@3.5.48', 'mermaid@13.0.0'];
+const TOOLS = ['vitepress@1.6.4', 'vite@5.4.21', 'vue@3.5.49', 'mermaid@13.0.0'];
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { serve } = readOptions({ serve: flag });

@@ -14,7 +14,7 @@ import { median } from '../support/rounds.mjs';
 import { LOADS } from './loads.mjs';
 import { measure } from './measure.mjs';
 
-const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0', 'graphile-worker@0.17.3'];
+const PACKAGES = ['bullmq@6.9.14', 'ioredis@6.2.0', 'pg-boss@12.45.0', 'graphile-worker@0.18.1'];
 const OWN = {
   name: 'chartmesh',
   system: 'chartmesh',

@@ -38,6 +38,7 @@ describePostgres('the guide', () => {
         ...{
           module: 'commonjs',
           target: 'es2023',
+          rootDir: 'src',
           outDir: 'dist',
           strict: true,
           skipLibCheck: true,
@@ -98,7 +99,11 @@ describePostgres('the guide', () => {
       const second = app.start(['dist/main.js']);
       expect((await second.until(/state (\w+)/))[1]).toBe('paid');
       second.dispose();
-      const jest = await app.run('node_modules/jest/bin/jest.js', '--cacheDirectory=.jest');
+      const jest = await app.run(
+        '--experimental-vm-modules',
+        'node_modules/jest/bin/jest.js',
+        '--cacheDirectory=.jest',
+      );
       expect(jest.stderr).toContain('1 passed, 1 total');
     },
   );

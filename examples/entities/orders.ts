@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createCluster, type MessageOf, type Ref } from 'chartmesh';
-import { defineKind, entities, MissingPackageError, sqliteStore } from 'chartmesh/durable';
+import { defineKind, entities, sqliteStore } from 'chartmesh/durable';
 import { step } from 'chartmesh/machine';
 import { firstValueFrom, lastValueFrom, map, ReplaySubject, Subject, tap } from 'rxjs';
 import { setup } from 'xstate';
@@ -88,9 +88,6 @@ try {
     store: sqliteStore(file),
   });
   await (isService ? serve() : useIt());
-} catch (error) {
-  if (!(error instanceof Error && error.cause instanceof MissingPackageError)) throw error;
-  console.log(`This Node.js has no SQLite. ${error.cause.hint}`);
 } finally {
   await cluster.stop();
   if (!isService) rmSync(dirname(file), { recursive: true });

@@ -1,7 +1,7 @@
 # In a clone of chartmesh, until a registry has the package:
 #   npm pack --pack-destination examples/kubernetes
 #   docker build --tag shop examples/kubernetes
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY package.json chartmesh-*.tgz ./
 RUN npm install --omit=dev --no-audit --no-fund

@@ -2,7 +2,6 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../package/packed.ts';
-import { describeUnless } from '../support/describe-unless.ts';
 
 export const EXAMPLE = join(ROOT, 'examples/agent');
 export const PACKAGE_FILE = 'examples/agent/package.json';
@@ -13,9 +12,4 @@ export const LONG = { timeout: 600_000 };
 export function copyExample(folder: string): void {
   const filter = (path: string) => !/^\/(node_modules|dist)$/.test(path.slice(EXAMPLE.length));
   cpSync(EXAMPLE, folder, { recursive: true, filter });
-}
-
-export function describeAgent(name: string, tests: () => void): void {
-  const runsTypeScript = Boolean(Reflect.get(process.features, 'typescript'));
-  describeUnless(runsTypeScript ? null : 'the example needs Node.js 22.18', name, tests);
 }

@@ -1,12 +1,12 @@
 /** Checks that examples/agent matches its recipe, compiles, and passes its own tests. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { everyBlockOf } from '../../harness/manual/blocks.ts';
 import { installedProject } from '../package/framework-project.ts';
 import { packedTarball } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
-import { copyExample, describeAgent, EXAMPLE, LONG, PACKAGE_FILE } from './agent-project.ts';
+import { copyExample, EXAMPLE, LONG, PACKAGE_FILE } from './agent-project.ts';
 
 const unindented = (code: string) => code.replace(/^ +/gm, '');
 
@@ -26,7 +26,7 @@ test('each code block of docs/recipes/agent.md is an excerpt of a file in exampl
   }
 });
 
-describeAgent('the agent example', () => {
+describe('the agent example', () => {
   test('passes its own tests', LONG, async () => {
     const { stdout } = await run('--test', '--test-reporter=tap');
     expect(stdout).toContain('# pass 22\n# fail 0\n');

@@ -16,7 +16,7 @@ function newShop() {
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, 'shop.mjs'), blockOf('README.md', '// shop.mjs'));
   const run = (...args: readonly string[]) => {
-    const program = new Program(['--disable-warning=ExperimentalWarning', 'shop.mjs', ...args], {
+    const program = new Program(['shop.mjs', ...args], {
       cwd,
     });
     onTestFinished(() => program.dispose());

@@ -22,7 +22,12 @@ interface NewOrderFacts {
 /** These rules hold for both versions. `settled` is missing, so no customer can send it. */
 export const ORDER_RULES = {
   read: ({ caller, context }: OrderFacts) => caller.id === context.customer,
-  view: ({ context: { seats, cents, shipments } }: OrderFacts) => ({ seats, cents, shipments }),
+  view: ({ context: { seats, cents, shipments, problem } }: OrderFacts) => ({
+    seats,
+    cents,
+    shipments,
+    problem,
+  }),
   events: { pay: null, cancel: null, refund: null },
   send: () => true,
   create: {

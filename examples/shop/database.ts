@@ -1,4 +1,5 @@
 /** The shop's own tables, which share a database with its entities. */
+import { DatabaseSync } from 'node:sqlite';
 import {
   type EntityStore,
   type PostOptions,
@@ -32,7 +33,7 @@ export interface Database {
 }
 
 /** `place` is a URL of PostgreSQL, or the path of a file. */
-export function openDatabase(place: string): Promise<Database> {
+export async function openDatabase(place: string): Promise<Database> {
   return /^postgres(ql)?:/.test(place) ? openPostgres(place) : openSqlite(place);
 }
 
@@ -80,19 +81,25 @@ async function openPostgres(connectionString: string): Promise<Database> {
   };
 }
 
-async function openSqlite(file: string): Promise<Database> {
-  const { default: Sqlite } = await import('libsql');
-  const database = new Sqlite(file);
-  database.exec(`pragma busy_timeout = 1000; ${TABLES}`);
+function openSqlite(file: string): Database {
+  const database = new DatabaseSync(file, { timeout: 1_000 });
+  database.exec(TABLES);
   const insert = database.prepare('insert into payments values (?, ?, ?) on conflict do nothing');
   return {
     store: sqliteStore(database),
     async addPayment({ id, order, ok }, post) {
-      // With a database of SQLite, `post` has done its work when it returns.
-      const add = () => void (insert.run(id, order, Number(ok)).changes === 1 && post(database));
-      database.transaction(add).immediate();
+      database.exec('begin immediate');
+      try {
+        // On SQLite, `post` writes before it returns. Do not await it inside the transaction,
+        // because other requests share the connection.
+        const posted = insert.run(id, order, Number(ok)).changes === 1 ? post(database) : undefined;
+        database.exec('commit');
+        return posted;
+      } finally {
+        if (database.isTransaction) database.exec('rollback');
+      }
     },
     invoices: async () => database.prepare(INVOICES).all(),
-    close: async () => void database.close(),
+    close: async () => database.close(),
   };
 }

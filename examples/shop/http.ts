@@ -60,7 +60,7 @@ async function answer(routes: Routes, request: IncomingMessage): Promise<unknown
   const { pathname, searchParams: query } = new URL(request.url ?? '/', 'http://127.0.0.1');
   const header = (name: string) => request.headers[name]?.toString();
   for (const [pattern, route] of Object.entries(routes)) {
-    const path = new RegExp(`^${pattern.replace(':id', '([a-z\\d][\\w-]{0,63})')}$`);
+    const path = new RegExp(`^${pattern.replace(':id', '([a-zA-Z\\d][\\w-]{0,63})')}$`);
     const [isFound, id = ''] = path.exec(`${request.method} ${pathname}`) ?? [];
     if (isFound) return route({ id, query, header, body: await bodyOf(request) });
   }

@@ -20,6 +20,8 @@ export interface OrderContext extends Omit<OrderInput, 'extras'> {
   placedAt: number;
   cents: number;
   shipments: Shipment[];
+  /** Why the last payment did not succeed. After `failed`, the money may have been taken. */
+  problem: 'declined' | 'failed' | null;
 }
 
 /** The customer sends the first three, and the provider `settled`. The last ends a shipment. */
@@ -93,6 +95,7 @@ export const order = setup({
     placedAt: now(self),
     cents: 0,
     shipments: shipmentsOf(extras),
+    problem: null,
   }),
   on: {
     'xstate.done.actor.shipment.*': {
@@ -139,19 +142,20 @@ export const order = setup({
     },
     // Only `settled` says how the charge has ended, and it may come before the call returns.
     charging: {
+      entry: assign({ problem: null }),
       invoke: {
         src: 'charge',
         input: ({ context: { id, cents } }) => ({ order: id, cents }),
         // The provider may have taken the money all the same.
-        onError: 'refunding',
+        onError: { target: 'refunding', actions: assign({ problem: 'failed' }) },
       },
       on: {
         settled: [
           { guard: ({ event }) => event.ok, target: 'confirming' },
-          { target: 'awaitingPayment' },
+          { target: 'awaitingPayment', actions: assign({ problem: 'declined' }) },
         ],
       },
-      after: { settleWithin: 'refunding' },
+      after: { settleWithin: { target: 'refunding', actions: assign({ problem: 'failed' }) } },
     },
     confirming: {
       invoke: {

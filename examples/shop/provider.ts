@@ -2,6 +2,7 @@
  * A stand-in for a payment provider, in memory. Like a real one, it acts once for each key, and
  * reports the outcome of a charge to a webhook until the shop has taken it.
  */
+import { hash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import * as v from 'valibot';
 import { HttpError, listen, type Request } from './http.ts';
@@ -52,11 +53,13 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
     const isFirst = ![...charges.values()].some((each) => each.order === order);
     // A charge that arrives after its refund takes nothing.
     const ok = !refunds.has(order) && !(isFirst && order.endsWith('-declined'));
-    const made = charges.get(key) ?? { id: crypto.randomUUID(), order, cents, ok, calls: 0 };
+    const made = charges.get(key) ?? { id: hash('sha256', key), order, cents, ok, calls: 0 };
     charges.set(key, made);
     made.calls += 1;
     await delay(made);
-    void report(made);
+    // A real provider stores its pending webhooks. This one may be killed with the shop, so it
+    // answers only after the webhook. Until then, a restarted shop repeats the call.
+    await report(made);
   };
 
   const server = await listen(0, {

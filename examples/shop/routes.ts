@@ -37,7 +37,7 @@ export interface Release {
 type ListQuery = Omit<NonNullable<Parameters<Orders['list']>[0]>, 'in'> & { in?: 'charging' };
 type SortedQuery = SortedPage<'placed'> & { where: { customer: string } };
 
-export const Id = v.pipe(v.string(), v.regex(/^[a-z\d][\w-]{0,63}$/));
+export const Id = v.pipe(v.string(), v.regex(/^[a-z\d][\w-]{0,63}$/i));
 const Count = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(100_000));
 const NewShow = v.object({ capacity: Count, centsPerSeat: Count });
 const Extras = v.pipe(
@@ -79,6 +79,7 @@ export function routesOf(
         sort: 'placed',
         descending: true,
         after: query.get('after') ?? undefined,
+        limit: Number(query.get('limit') ?? 100),
       }),
     ),
     'GET /orders/:id': as('customer', ({ id }, customer) => ownOrder(id, customer)),

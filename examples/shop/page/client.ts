@@ -2,55 +2,42 @@
 import { connect } from 'chartmesh/client';
 import { useEffect, useState } from 'react';
 import type { Api } from '../api.ts';
-import type { Extra } from '../extras.ts';
 
-const SHOWN_ORDERS = 8;
+/** Each order is watched live, and a page can watch at most 100 entities. */
+const PAGE_SIZE = 10;
 
 export const user = new URLSearchParams(location.search).get('user') ?? 'ann';
-const headers = () => ({ 'x-user': user });
+const headers = () => ({ 'x-user': encodeURIComponent(user) });
 
 export const client = connect<Api>('/api', { headers });
 
-/** A list is not live, so a tab tells the others of a new order. */
-const CHANNEL = `orders of ${user}`;
-const news = new BroadcastChannel(CHANNEL);
-
-export async function placeOrder(show: string, seats: number, extras: Extra[]): Promise<void> {
-  const key = `o-${crypto.randomUUID().slice(0, 13)}`;
-  try {
-    await client.entity('orders', key).create({ show, seats, extras });
-  } finally {
-    // An order may be stored although its answer was lost.
-    news.postMessage(key);
-  }
-}
-
-/** The keys of the newest orders. They are read again when the connection is back. */
-export function useOrderKeys(isConnected: boolean): { keys?: readonly string[]; failed?: true } {
-  const [list, setList] = useState<ReturnType<typeof useOrderKeys>>({});
+/** Lists a page of orders, and does so again for each new `page` object and every 3 seconds. */
+export function useOrders(page: { after?: string }) {
+  const [list, setList] = useState<{ keys?: string[]; older?: string | undefined }>({});
+  const [hasFailed, setFailed] = useState(false);
   useEffect(() => {
-    if (!isConnected) return undefined;
-    let latest = 0;
+    let isCurrent = true;
+    const url = `/orders?${new URLSearchParams({ ...page, limit: `${PAGE_SIZE + 1}` })}`;
     const load = async () => {
-      const turn = ++latest;
-      try {
-        const response = await fetch('/orders', { headers: headers() });
-        const orders: { key: string }[] = await response.json();
-        const keys = orders.slice(0, SHOWN_ORDERS).map(({ key }) => key);
-        if (turn === latest) setList({ keys });
-      } catch {
-        if (turn === latest) setList((last) => ({ ...last, failed: true }));
-      }
+      if (!isCurrent) return;
+      const request = { headers: headers(), signal: AbortSignal.timeout(10_000) };
+      const orders: { key: string; cursor: string }[] | null = await fetch(url, request)
+        .then((response) => (response.ok ? response.json() : null))
+        .catch(() => null);
+      if (!isCurrent) return;
+      // A list is not live, so only polling finds an order from another device.
+      setTimeout(load, 3_000);
+      setFailed(!orders);
+      if (!orders) return;
+      const keys = orders.slice(0, PAGE_SIZE).map(({ key }) => key);
+      setList({ keys, older: orders[PAGE_SIZE] && orders[PAGE_SIZE - 1]?.cursor });
     };
-    const listener = new BroadcastChannel(CHANNEL);
-    listener.onmessage = load;
     void load();
     return () => {
-      latest += 1;
-      listener.close();
+      isCurrent = false;
     };
-  }, [isConnected]);
-  return list;
+  }, [page]);
+  return { ...list, hasFailed };
 }
 
 export const euros = (cents: number) =>

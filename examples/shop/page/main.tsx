@@ -1,14 +1,23 @@
 /** The page of the shop: a show on one side, and the customer's orders on the other. */
 import { useSelector } from '@xstate/react';
-import { StrictMode } from 'react';
+import { type MouseEvent, StrictMode, useState } from 'react';
 import { createRoot } from 'react-dom/client';
-import { client, useOrderKeys, user } from './client.ts';
+import { client, useOrders, user } from './client.ts';
 import { Show } from './show.tsx';
 import { Ticket } from './ticket.tsx';
 
+/** The first click changes the buttons, so a double click on Pay could otherwise hit the refund. */
+const ignoreSecondClick = (event: MouseEvent) => event.detail > 1 && event.stopPropagation();
+
 function Shop() {
   const { status, reason } = useSelector(client.connection, (connection) => connection);
-  const { keys, failed } = useOrderKeys(status === 'live' || status === 'polling');
+  const [page, setPage] = useState<{ after?: string }>({});
+  const { keys, older, hasFailed } = useOrders(page);
+  if (reason === 'unauthenticated') {
+    return (
+      <main role="alert">The name after ?user= may contain only A to Z, digits, - and _.</main>
+    );
+  }
   return (
     <>
       <header>
@@ -17,16 +26,26 @@ function Shop() {
         <output className={`link ${status}`}>{reason ?? status}</output>
       </header>
       <main>
-        <Show id="premiere" />
-        <section className="orders">
+        <Show id="premiere" onOrdered={() => setPage({})} />
+        <section className="orders" onClickCapture={ignoreSecondClick}>
           <h2>Your orders</h2>
-          {failed && <p role="alert">Your orders could not be read. Please reload the page.</p>}
+          {hasFailed && <p role="status">This list may be out of date. Retrying…</p>}
           {keys?.length === 0 && (
             <p className="empty">No orders yet. Open this page twice: both tabs show the same.</p>
+          )}
+          {page.after && (
+            <button type="button" onClick={() => setPage({})}>
+              Newest orders
+            </button>
           )}
           {keys?.map((key) => (
             <Ticket key={key} id={key} />
           ))}
+          {older && (
+            <button type="button" onClick={() => setPage({ after: older })}>
+              Older orders
+            </button>
+          )}
         </section>
       </main>
     </>

@@ -1,27 +1,39 @@
 /** A show with its seats, which change with the orders of all customers. */
 import { useSelector } from '@xstate/react';
 import type { AskError } from 'chartmesh/client';
-import { useActionState, useState } from 'react';
+import { type SubmitEvent, useState } from 'react';
 import { EXTRA_NAMES, EXTRAS } from '../extras.ts';
-import { client, euros, placeOrder, seatsText } from './client.ts';
+import { client, euros, seatsText } from './client.ts';
 
 const CHOICES = [1, 2, 3, 4, 5, 6];
 
-export function Show({ id }: { id: string }) {
+const newKey = () => `o-${crypto.randomUUID().slice(0, 13)}`;
+
+export function Show({ id, onOrdered }: { id: string; onOrdered: () => void }) {
   const show = useSelector(client.entity('shows', id), ({ context }) => context);
   const [seats, setSeats] = useState(2);
-  const [failure, order, isOrdering] = useActionState(
-    (_: unknown, form: FormData) =>
-      placeOrder(
-        id,
-        seats,
-        EXTRA_NAMES.filter((name) => form.has(name)),
-      ).then(
-        () => undefined,
-        ({ reason }: AskError) => reason,
-      ),
-    undefined,
-  );
+  // The key is chosen before the click, so that a repeated click names the same order.
+  const [key, setKey] = useState(newKey);
+  const [notice, setNotice] = useState('');
+  const [isOrdering, setOrdering] = useState(false);
+
+  async function order(event: SubmitEvent<HTMLFormElement>) {
+    event.preventDefault();
+    const form = event.currentTarget;
+    const extras = EXTRA_NAMES.filter((name) => new FormData(form).has(name));
+    setOrdering(true);
+    const creation = client.entity('orders', key).create({ show: id, seats, extras });
+    const error = await creation.catch((failure: AskError) => failure);
+    setOrdering(false);
+    setNotice(error ? noticeOf(error) : '');
+    if (error && error.reason !== 'exists') return;
+    // The next order needs a new choice of seats, so a double click cannot place it.
+    form.reset();
+    setSeats(0);
+    setKey(newKey());
+    onOrdered();
+  }
+
   if (!show) return <section className="show">The show is loading.</section>;
 
   const { capacity, centsPerSeat, held, sold } = show;
@@ -48,7 +60,7 @@ export function Show({ id }: { id: string }) {
           </li>
         ))}
       </ul>
-      <form action={order}>
+      <form onSubmit={order}>
         <fieldset aria-label="Extras by post" className="extras">
           {EXTRA_NAMES.map((name) => (
             <label key={name}>
@@ -69,11 +81,17 @@ export function Show({ id }: { id: string }) {
             </button>
           ))}
         </fieldset>
-        <button type="submit" className="primary" disabled={isOrdering || seats > free}>
-          Order {seatsText(seats)}
+        <button type="submit" className="primary" disabled={isOrdering || !seats || seats > free}>
+          {seats ? `Order ${seatsText(seats)}` : 'Choose seats'}
         </button>
       </form>
-      {failure !== undefined && <p role="alert">The order has failed: {failure}</p>}
+      {notice && <p role="status">{notice}</p>}
     </section>
   );
+}
+
+function noticeOf({ reason, delivered }: AskError): string {
+  if (reason === 'exists') return 'Your earlier order has arrived, so this one was not placed.';
+  if (delivered === 'maybe') return 'No confirmation came. A retry cannot order twice.';
+  return `The order has failed: ${reason}`;
 }

@@ -1,5 +1,6 @@
 /** One order. Its buttons and its countdown are those of the machine on the server. */
 import { useSelector } from '@xstate/react';
+import type { AskError } from 'chartmesh/client';
 import { useEffect, useState } from 'react';
 import { EXTRAS, refundOf } from '../extras.ts';
 import { client, euros, seatsText } from './client.ts';
@@ -12,7 +13,7 @@ const BUTTONS = [
   { type: 'refund', text: 'Cancel and refund' },
 ] as const;
 
-/** By the outermost state, of both versions. */
+/** By the outermost state of either version, or `failed` after a failed payment. */
 const TEXTS: Readonly<Record<string, string>> = {
   holding: 'Holding seats',
   awaitingPayment: 'Reserved',
@@ -27,6 +28,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   refunded: 'Refunded',
   cancelled: 'Cancelled',
   unavailable: 'Sold out',
+  failed: 'Not paid',
 };
 
 const SHIPMENT_TEXTS = {
@@ -36,13 +38,19 @@ const SHIPMENT_TEXTS = {
   cancelled: 'Cancelled',
 };
 
+const PROBLEMS = {
+  declined: 'Your card was declined.',
+  failed: 'The payment has failed. If any money was taken, you get it back.',
+};
+
 export function Ticket({ id }: { id: string }) {
   const order = client.entity('orders', id);
   const state = useSelector(order, (snapshot) => snapshot);
   if (!state.context) return <article className="ticket">This order is {state.status}.</article>;
 
   const { value, context, pending, failure } = state;
-  const name = typeof value === 'string' ? value : (Object.keys(value)[0] ?? '');
+  const outermost = typeof value === 'string' ? value : (Object.keys(value)[0] ?? '');
+  const name = context.problem === 'failed' ? 'failed' : outermost;
   // Each version lists one delay, under a name of its own.
   const [due] = Object.values(state.delays);
   return (
@@ -60,6 +68,7 @@ export function Ticket({ id }: { id: string }) {
         </p>
       ))}
       {name === 'refunded' && <p className="refund">{euros(refundOf(context))} refunded</p>}
+      {context.problem && <p role="alert">{PROBLEMS[context.problem]}</p>}
       {due !== undefined && <Countdown due={due} />}
       <footer>
         <code>{id}</code>
@@ -75,9 +84,18 @@ export function Ticket({ id }: { id: string }) {
           </button>
         ))}
       </footer>
-      {failure && <p role="alert">That has failed: {failure.reason}</p>}
+      <Failure key={state.revision} failure={failure} />
     </article>
   );
+}
+
+/** With the revision as its `key`, this shows a failure only until the order changes. */
+function Failure({ failure }: { failure: AskError | undefined }) {
+  const [outdated] = useState(failure);
+  // `refused` means that the order had already moved on, which the ticket shows.
+  if (!failure || failure === outdated || failure.reason === 'refused') return null;
+  if (failure.delivered === 'maybe') return <p role="status">Your click is not confirmed yet.</p>;
+  return <p role="alert">That has failed: {failure.reason}</p>;
 }
 
 /** It counts by the clock of the server, which also ends the wait. */

@@ -76,6 +76,7 @@ export const order = setup({
     placedAt: now(self),
     cents: 0,
     shipments: shipmentsOf(extras),
+    problem: null,
     currency: 'EUR',
   }),
   on: {
@@ -123,16 +124,20 @@ export const order = setup({
     },
     // Only `settled` says how the charge has ended, and it may come before the call returns.
     charging: {
+      entry: assign({ problem: null }),
       invoke: {
         src: 'chargeCard',
         input: ({ context: { id, cents, currency } }) => ({ order: id, cents, currency }),
         // The provider may have taken the money all the same.
-        onError: 'refunding',
+        onError: { target: 'refunding', actions: assign({ problem: 'failed' }) },
       },
       on: {
-        settled: [{ guard: ({ event }) => event.ok, target: 'confirming' }, { target: 'unpaid' }],
+        settled: [
+          { guard: ({ event }) => event.ok, target: 'confirming' },
+          { target: 'unpaid', actions: assign({ problem: 'declined' }) },
+        ],
       },
-      after: { settleWithin: 'refunding' },
+      after: { settleWithin: { target: 'refunding', actions: assign({ problem: 'failed' }) } },
     },
     confirming: {
       invoke: {

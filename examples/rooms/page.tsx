@@ -5,7 +5,8 @@ import { user } from './parts.tsx';
 import { Table } from './table.tsx';
 
 const NAME = /^[-\w]{1,20}$/;
-const FIELD = { required: true, pattern: '[\\w\\-]{1,20}', title: '1 to 20 of a-z, 0-9 and -' };
+const RULE = 'A name has 1 to 20 characters: A to Z, digits, - and _.';
+const FIELD = { required: true, pattern: '[\\w\\-]{1,20}', title: RULE };
 const table = new URLSearchParams(location.search).get('table') ?? '';
 
 /** A list is not live, so the lobby polls. */
@@ -31,6 +32,7 @@ function OpenTables({ name }: { name: string }) {
 
 function Lobby() {
   const [name, setName] = useState(user);
+  const [key, setKey] = useState(table || 'sprint');
   return (
     <main>
       <h1>Planning poker</h1>
@@ -42,8 +44,9 @@ function Lobby() {
         </label>
         <label>
           Table
-          <input name="table" defaultValue={table || 'sprint'} {...FIELD} />
+          <input name="table" value={key} onChange={(e) => setKey(e.target.value)} {...FIELD} />
         </label>
+        {[name, key].some((each) => each && !NAME.test(each)) && <p role="alert">{RULE}</p>}
         <button type="submit" className="primary">
           Take a seat
         </button>

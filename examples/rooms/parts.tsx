@@ -1,4 +1,5 @@
 // The parts of a table. They only draw their props.
+import type { AskError } from 'chartmesh/client';
 import { type ReactNode, useEffect, useState } from 'react';
 
 export const user = new URLSearchParams(location.search).get('user') ?? '';
@@ -30,7 +31,9 @@ export function Felt({ round, online, votes, isRevealed, children }: FeltProps) 
           </li>
         ))}
       </ul>
-      <output>{isRevealed ? resultOf(votes) : `${votes.length} of ${names.length} voted`}</output>
+      <output>
+        {isRevealed ? resultOf(votes, names.length) : `${votes.length} of ${names.length} voted`}
+      </output>
     </section>
   );
 }
@@ -44,11 +47,12 @@ function Card({ name, card }: { name: string; card: number | null | undefined })
   );
 }
 
-function resultOf(votes: Votes): string {
+function resultOf(votes: Votes, players: number): string {
   const cards = votes.flatMap(({ card }) => card ?? []);
   if (cards.length === 0) return 'Nobody voted';
-  if (new Set(cards).size === 1) return `Agreed on ${cards[0]}`;
-  return `Average ${(cards.reduce((sum, card) => sum + card) / cards.length).toFixed(1)}`;
+  const average = `Average ${(cards.reduce((sum, card) => sum + card) / cards.length).toFixed(1)}`;
+  if (cards.length < players) return `${average} (${cards.length} of ${players} voted)`;
+  return new Set(cards).size === 1 ? `Agreed on ${cards[0]}` : average;
 }
 
 /** Counts by the server's clock, which also ends the round. */
@@ -83,23 +87,50 @@ export function Hand({ deck, votes, disabled, onPlay }: HandProps) {
   );
 }
 
-export function Action(props: { type: 'reveal' | 'next'; disabled: boolean; onClick: () => void }) {
+type Move = { type: 'reveal' | 'next' };
+
+/** Each move has its own button, or a double click would reveal the cards and then clear them. */
+export function Actions(props: { can: (move: Move) => boolean; onMove: (move: Move) => void }) {
   return (
-    <button {...props} type="button" className="primary">
-      {props.type === 'next' ? 'Next round' : 'Reveal cards'}
-    </button>
+    <div className="actions">
+      {(['reveal', 'next'] as const).map((type) => (
+        <button
+          key={type}
+          type="button"
+          className="primary"
+          disabled={!props.can({ type })}
+          onClick={() => props.onMove({ type })}
+        >
+          {type === 'next' ? 'Next round' : 'Reveal cards'}
+        </button>
+      ))}
+    </div>
   );
+}
+
+/** A table that is created again after a crash has another `life`, which is its generation. */
+export function Restart({ life, round }: { life: string | undefined; round: number | undefined }) {
+  const [known, setKnown] = useState(life);
+  if (life !== known && life && (!known || round !== 1)) setKnown(life);
+  if (!life || !known || life === known) return null;
+  return <p role="alert">This table was lost in a crash, and has started again.</p>;
 }
 
 interface NoticeProps {
   status: string;
   stale: boolean;
   pending: readonly unknown[];
-  failure: { reason: string } | undefined;
+  failure: AskError | undefined;
 }
 
+/** With the revision as its `key`, this shows a failure only until the table changes. */
 export function Notice({ status, stale, pending, failure }: NoticeProps) {
-  if (failure) return <p role="alert">That has failed: {failure.reason}</p>;
+  const [outdated] = useState(failure);
   if (stale || status !== 'active') return <p role="status">Connecting…</p>;
-  return <p role="status">{pending.length > 0 && 'Sending…'}</p>;
+  // `refused` means that the round had already moved on, which the table shows.
+  if (!failure || failure === outdated || failure.reason === 'refused') {
+    return <p role="status">{pending.length > 0 && 'Sending…'}</p>;
+  }
+  if (failure.delivered === 'maybe') return <p role="status">Your click is not confirmed yet.</p>;
+  return <p role="alert">That has failed: {failure.reason}</p>;
 }

@@ -17,13 +17,11 @@ export const machine = setup({
       online.length > 1 && online.every((name) => votes.some(({ by }) => by === name)),
   },
   actions: {
-    // Playing the same card again takes it back.
+    // A vote replaces the player's earlier one, so a double click does no harm.
     play: assign(({ context: { votes }, event }) => {
       if (event.type !== 'vote') return {};
       const { by, card } = event;
-      const others = votes.filter((vote) => vote.by !== by);
-      const isSame = votes.some((vote) => vote.by === by && vote.card === card);
-      return { votes: isSame ? others : [...others, { by, card }] };
+      return { votes: [...votes.filter((vote) => vote.by !== by), { by, card }] };
     }),
     clear: assign(({ context }) => ({ round: context.round + 1, votes: [] })),
   },

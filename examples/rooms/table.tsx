@@ -2,7 +2,7 @@ import { useSelector } from '@xstate/react';
 import { connect } from 'chartmesh/client';
 import { useEffect } from 'react';
 import type { api } from './api.ts';
-import { Action, Countdown, Felt, Hand, Notice, user } from './parts.tsx';
+import { Actions, Countdown, Felt, Hand, Notice, Restart, user } from './parts.tsx';
 
 const client = connect<typeof api>('/api', { headers: () => ({ 'x-user': user }) });
 
@@ -10,22 +10,30 @@ export function Table({ name }: { name: string }) {
   const table = client.entity('tables', name);
   const state = useSelector(table, (snapshot) => snapshot);
   useEffect(() => {
-    if (state.status === 'missing') table.create().catch(console.error);
-  }, [table, state.status]);
-  if (!state.context) return <Notice {...state} />;
+    if (state.status === 'missing' && !state.stale) table.create().catch(console.error);
+  }, [table, state.status, state.stale]);
 
-  const { round } = state.context;
-  const type = state.matches('revealed') ? 'next' : 'reveal';
-  const play = (card: number) => table.send({ type: 'vote', round, card });
-  const act = () => table.send({ type, round });
+  const { context } = state;
   return (
     <>
-      <Felt {...state.context} isRevealed={state.matches('revealed')}>
-        <Countdown due={state.delays.countdown} now={client.now} />
-      </Felt>
-      <Hand {...state.context} disabled={!state.can({ type: 'vote' })} onPlay={play} />
-      <Action type={type} disabled={!state.can({ type })} onClick={act} />
-      <Notice {...state} />
+      {context && (
+        <>
+          <Felt {...context} isRevealed={state.matches('revealed')}>
+            <Countdown due={state.delays.countdown} now={client.now} />
+          </Felt>
+          <Hand
+            {...context}
+            disabled={!state.can({ type: 'vote' })}
+            onPlay={(card) => table.send({ type: 'vote', round: context.round, card })}
+          />
+          <Actions
+            can={state.can}
+            onMove={(move) => table.send({ ...move, round: context.round })}
+          />
+        </>
+      )}
+      <Restart life={state.life} round={context?.round} />
+      <Notice key={state.revision} {...state} />
     </>
   );
 }

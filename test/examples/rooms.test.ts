@@ -14,7 +14,9 @@ import { ROOT } from '../package/packed.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNginx, startNginx } from '../support/nginx.ts';
+import { Program } from '../support/program.ts';
 import { measure } from '../support/timing.ts';
+import { doubleClick, failNext, picture } from './pages.ts';
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const PATIENT = { timeout: 240_000 };
@@ -118,6 +120,9 @@ async function expectCards(page: Page, cards: string): Promise<void> {
   await expect.poll(shown).toEqual(cards.split(', '));
 }
 
+const expectNotices = (page: Page, ...texts: string[]) =>
+  expect.poll(() => page.locator('[role=alert], [role=status]').allTextContents()).toEqual(texts);
+
 async function expectAccessible(page: Page): Promise<void> {
   await page.evaluate(axe.source);
   for (const colorScheme of ['dark', 'light'] as const) {
@@ -180,6 +185,91 @@ describeBrowser('planning poker', () => {
     },
   );
 
+  async function pair(table: string) {
+    const seat = (user: string) => open(`${example.url}/?table=${table}&user=${user}`);
+    const pages = [await seat('ann'), await seat('bob')] as const;
+    for (const page of pages) await sees(page, '2 online');
+    return pages;
+  }
+
+  test('a double click votes once and keeps the revealed cards, and one vote of two is no agreement', async () => {
+    const [ann, bob] = await pair('double');
+    const button = (name: string) => ann.getByRole('button', { name, exact: true });
+    await doubleClick(button('5'), () => sees(ann, '1 of 2 voted'));
+    await picture(ann, 'poker-voting');
+    await doubleClick(button('Reveal cards'), () => ann.locator('[data-revealed=true]').waitFor());
+    await ann.locator('[role=status]:empty').waitFor({ state: 'attached' });
+    await expect
+      .poll(() => ann.locator('h2, output').allTextContents())
+      .toEqual(['Round 1', 'Average 5.0 (1 of 2 voted)']);
+    await picture(ann, 'poker-one-of-two-voted');
+    await click(ann, 'Next round');
+    await sees(bob, 'Round 2');
+    await Promise.all([click(ann, '3'), click(bob, '3')]);
+    await sees(ann, 'Agreed on 3');
+  });
+
+  test('a lost race is not shown as a failure, and an unconfirmed click is shown until the table changes', async () => {
+    const [ann, bob] = await pair('race');
+    await failNext(ann, 'ask', 'forbidden', 'no');
+    await click(ann, '1');
+    await expectNotices(ann, 'That has failed: forbidden');
+    await failNext(ann, 'ask', 'refused', 'no');
+    await click(ann, '1');
+    await expectNotices(ann, '');
+    await failNext(ann, 'ask', 'timeout', 'maybe');
+    await click(ann, '1');
+    await expectNotices(ann, 'Your click is not confirmed yet.');
+    await click(bob, '2');
+    await expectNotices(ann, '');
+  });
+
+  test('an earlier failure does not hide that the connection is lost', async () => {
+    const network = await networkTo(example.url);
+    const ann = await open(`${network.url}/?table=offline&user=ann`);
+    await sees(ann, '1 online');
+    await failNext(ann, 'ask', 'forbidden', 'no');
+    await click(ann, '1');
+    await expectNotices(ann, 'That has failed: forbidden');
+    network.set('down');
+    await expectNotices(ann, 'Connecting…');
+  });
+
+  test.each(['table=sprint&user=Ann Lee', 'table=my sprint&user=ann'])(
+    'the lobby explains the invalid name in ?%s',
+    async (query) => {
+      const page = await open(`${example.url}/?${query}`);
+      await expectNotices(page, 'A name has 1 to 20 characters: A to Z, digits, - and _.');
+      await picture(page, 'poker-invalid-name');
+    },
+  );
+
+  test('a table that a crash has reset says so until its next round', PATIENT, async () => {
+    const ports = { HTTP_PORT: `${await freePort()}`, NODE_PORT: `${await freePort()}` };
+    const env = { ...process.env, ...ports, CHARTMESH_SECRET: 'the secret of a lone poker server' };
+    const start = async () => {
+      const server = new Program(['--import', 'tsx', 'examples/rooms/server.ts'], {
+        cwd: ROOT,
+        env,
+      });
+      onTestFinished(() => server.dispose());
+      await server.until(/ready/);
+      return server;
+    };
+    const server = await start();
+    const ann = await open(`http://127.0.0.1:${ports.HTTP_PORT}/?table=crash&user=ann`);
+    await click(ann, '5');
+    await expectCards(ann, 'ann: 5');
+    await expectNotices(ann, '');
+    server.child.kill('SIGKILL');
+    await server.exit();
+    await start();
+    await expectNotices(ann, 'This table was lost in a crash, and has started again.', '');
+    await picture(ann, 'poker-after-crash');
+    for (const name of ['5', 'Reveal cards', 'Next round']) await click(ann, name);
+    await expectNotices(ann, '');
+  });
+
   describeNginx('behind nginx', () => {
     test(
       'four players keep playing during a deploy and a network outage, and only closing a tab shows a player as offline',
@@ -208,8 +298,7 @@ describeBrowser('planning poker', () => {
         await onAll((page) => sees(page, '4 online'));
         await onAll((page) => page.evaluate(RECORD));
 
-        // If a click ran twice, it would withdraw its vote or fail in the next state, and the round
-        // would not finish.
+        // If a click were lost, the round would not finish.
         let round = 1;
         async function finishRound(): Promise<void> {
           await Promise.all([click(ann, '2'), click(bob, '3')]);
@@ -223,7 +312,7 @@ describeBrowser('planning poker', () => {
         while (!example.output.includes('deployed') && round < 1_000) {
           await Promise.all([click(cy, '5'), click(di, '8'), finishRound()]);
         }
-        expect(example.output.match(/ended \(0\)/g)).toHaveLength(3);
+        expect(example.output.match(/ended \(SIGTERM\)/g)).toHaveLength(3);
         await settled();
 
         network.set('losingAnswers');

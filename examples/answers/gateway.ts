@@ -1,16 +1,23 @@
 import { Cluster, ServiceError } from 'chartmesh';
 import { sendEvents } from 'chartmesh/web';
 import compression from 'compression';
-import express, { type ErrorRequestHandler } from 'express';
+import express, { type ErrorRequestHandler, type Request } from 'express';
 import { firstValueFrom } from 'rxjs';
-import type { methods } from './chat.ts';
+import type { methods, Query } from './chat.ts';
 import { startNode } from './node.ts';
 
-const chat = Cluster.actors.service<typeof methods>('chat', { by: 'leastPending' });
+const chat = Cluster.actors.service<typeof methods>('chat');
 
-async function locate(id: string) {
+const queryOf = ({ params, query }: Request<{ id: string }>): Query => ({
+  id: params.id,
+  question: typeof query.question === 'string' ? query.question : undefined,
+});
+
+async function locate(query: Query) {
   const nodes = await firstValueFrom(chat.replicas$);
-  return Promise.any(nodes.map((node) => chat.ask('locate', id, { node }))).catch(({ errors }) => {
+  if (nodes.length === 0) throw new ServiceError(503, 'Please try again.');
+  const asks = nodes.map((node) => chat.ask('locate', query, { node }));
+  return Promise.any(asks).catch(({ errors }) => {
     throw errors.find((error: unknown) => !ServiceError.is(error)) ?? errors[0];
   });
 }
@@ -25,12 +32,16 @@ await startNode();
 await chat.waitFor('answer', { timeoutMs: 120_000 });
 express()
   .use(compression(), express.json(), express.static(`${import.meta.dirname}/dist`))
-  .post('/api/chat', (req, res) => sendEvents(res, chat.stream('answer', req.body)))
-  .get('/api/chat/:id/stream', async ({ params: { id } }, res) => {
-    await sendEvents(res, chat.stream('follow', id, { node: await locate(id) }));
+  .post('/api/chat', async ({ body }, res) => {
+    await sendEvents(res, chat.stream('answer', body, { by: { key: String(body?.id) } }));
   })
-  .post('/api/chat/:id/stop', async ({ params: { id } }, res) => {
-    res.json(await chat.ask('stop', id, { node: await locate(id) }));
+  .get('/api/chat/:id/stream', async (req, res) => {
+    const query = queryOf(req);
+    await sendEvents(res, chat.stream('follow', query, { node: await locate(query) }));
+  })
+  .post('/api/chat/:id/stop', async (req, res) => {
+    const query = queryOf(req);
+    res.json(await chat.ask('stop', query, { node: await locate(query) }));
   })
   .use(onError)
   .listen(Number(process.env.HTTP_PORT), '127.0.0.1')

@@ -7,5 +7,6 @@ export const startNode = () =>
     port: Number(process.env.NODE_PORT),
     seeds: process.env.SEEDS,
     clusterSecret: process.env.CHARTMESH_SECRET,
+    // A stop waits this long for running answers, on the service and on the gateway.
     leaveTimeoutMs: 120_000,
   });

@@ -31,20 +31,25 @@ export function answersProject() {
 /** Each call of the model is a response, which the test finds by its prompt. */
 async function startProvider() {
   const [port, calls] = [await freePort(), new Map<string, ServerResponse>()];
-  const server = createServer(({ url = '' }, response) => calls.set(url.slice(1), response));
+  /** The prompt of each call, including repetitions. */
+  const runs: string[] = [];
+  const server = createServer(({ url = '' }, response) => {
+    runs.push(url.slice(1));
+    calls.set(url.slice(1), response);
+  });
   await once(server.listen(port, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   const mock = replaced(
     replaced(sourceOf('examples/answers/mock.ts'), 'signal }: Call', 'signal, prompt }: Call'),
     'for (const word of TEXT.split(/(?= )/)) yield await sleep(400, word, { signal });',
-    `const { body } = await fetch('http://127.0.0.1:${port}/' + prompt[0].content[0].text, { signal });
+    `const { body } = await fetch('http://127.0.0.1:${port}/' + prompt.findLast(({ role }) => role === 'user').content[0].text, { signal });
     yield* body.pipeThrough(new TextDecoderStream());`,
   );
   const callOf = async (prompt: string) => {
     await expect.poll(() => calls.has(prompt), { interval: 10 }).toBe(true);
     return calls.get(prompt) as ServerResponse;
   };
-  return { mock, calls, callOf };
+  return { mock, runs, calls, callOf };
 }
 
 /** Starts a cluster whose seed is a node of the previous release. */
@@ -54,7 +59,8 @@ export async function startAnswers() {
   const onOld = (source: string) =>
     source.replace("'chartmesh'", release).replace('./node.ts', './old-node.ts');
   project.write('mock.ts', provider.mock);
-  project.write('old-node.ts', onOld(sourceOf('examples/answers/node.ts')));
+  const node = replaced(sourceOf('examples/answers/node.ts'), 'host:', 'stopOnSignals: true, $&');
+  project.write('old-node.ts', onOld(node));
   project.write(
     'seed.ts',
     "await (await import('./old-node.ts')).startNode(); console.log('ready');",

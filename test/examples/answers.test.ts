@@ -1,9 +1,9 @@
-/** examples/answers, in Chromium and under load. Each cluster also has a node of 1.2.0. */
+/** examples/answers, in Chromium and under load. Each cluster also has a node of the last release. */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import type { Page } from 'playwright-core';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { blockOf, everyBlockOf } from '../../harness/manual/blocks.ts';
 import { describeLastRelease } from '../compatibility/release.ts';
 import { replaced, sourceOf } from '../manual/programs/load-source.ts';
@@ -11,21 +11,22 @@ import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNginx, startNginx } from '../support/nginx.ts';
 import type { Program } from '../support/program.ts';
-import { describeAgent, LONG } from './agent-project.ts';
+import { LONG } from './agent-project.ts';
 import { answersProject, startAnswers } from './answers-project.ts';
+import { picture } from './pages.ts';
 
 const CHAT = sourceOf('examples/answers/chat.ts');
 const SLOTS = 50;
 const END = 'event: end\ndata: [DONE]\n\n';
 const range = (length: number) => [...Array(length).keys()];
 
-test('the code blocks of the recipe are excerpts of the example, whose server has at most 100 lines', () => {
+test('the code blocks of the recipe are excerpts of the example, whose server has at most 145 lines', () => {
   for (const block of everyBlockOf('docs/recipes/answers.md', 'ts')) {
     const [, file = '', code = ''] = /^\/\/ (\S+)\n(.+)$/s.exec(block) ?? [];
     expect(sourceOf(`examples/answers/${file}`)).toContain(code);
   }
   const server = ['chat', 'gateway', 'node'].map((name) => sourceOf(`examples/answers/${name}.ts`));
-  expect(server.join('').trimEnd().split('\n').length).toBeLessThanOrEqual(100);
+  expect(server.join('').trimEnd().split('\n').length).toBeLessThanOrEqual(145);
 });
 
 async function openTabs() {
@@ -46,7 +47,13 @@ async function expectShown(tabs: readonly Page[], text: string, status: string) 
 }
 
 function ask(url: string, prompt: string, id = randomUUID(), signal: AbortSignal | null = null) {
-  const [headers, body] = [{ 'content-type': 'application/json' }, JSON.stringify({ id, prompt })];
+  const messages = prompt
+    ? [{ id: prompt, role: 'user', parts: [{ type: 'text', text: prompt }] }]
+    : [];
+  const [headers, body] = [
+    { 'content-type': 'application/json' },
+    JSON.stringify({ id, messages }),
+  ];
   return fetch(`${url}/api/chat`, { method: 'POST', headers, body, signal });
 }
 
@@ -65,22 +72,59 @@ function readerOf({ body }: Response) {
 }
 
 /** An open call would hold the stop for two minutes, which is longer than `exit` waits. */
-async function expectCleanExit(program: Program) {
-  expect(await program.exit(), program.log).toBe(0);
+async function expectCleanExit(program: Program, code: 0 | 'SIGTERM' = 'SIGTERM') {
+  expect(await program.exit(), program.log).toBe(code);
   expect(program.stderr).not.toMatch(/CHARTMESH_(DRAIN_TIMEOUT|REQUESTS_CUT_OFF|WEB_FAILED)/);
 }
 
-function expectCleanStop(program: Program) {
+function expectCleanStop(program: Program, code?: 0) {
   program.child.kill('SIGTERM');
-  return expectCleanExit(program);
+  return expectCleanExit(program, code);
 }
+
+function buildPage(cwd: string): void {
+  const entryPoints = ['page/index.html', 'page/main.ts'];
+  const page = { entryPoints, outdir: join(cwd, 'dist'), loader: { '.html': 'copy' } } as const;
+  buildSync({ ...page, absWorkingDir: cwd, bundle: true });
+}
+
+/** Starts two replicas and a gateway. */
+async function startPair() {
+  const [answers, port] = [await startAnswers(), await freePort()];
+  buildPage(answers.cwd);
+  const replicas = [
+    await answers.start('chat.ts', 'chat-1'),
+    await answers.start('chat.ts', 'chat-2'),
+  ];
+  const startGateway = () => answers.start('gateway.ts', 'gateway', port);
+  const gateway = await startGateway();
+  return { ...answers, replicas, gateway, startGateway, url: `http://127.0.0.1:${port}` };
+}
+
+/** The class behind `useChat`, with the SDK's default ids and its default request. */
+const CHAT_CLIENT = `
+  import { AbstractChat, DefaultChatTransport } from 'ai';
+  const state = {
+    status: 'ready',
+    messages: [],
+    snapshot: (value) => structuredClone(value),
+    pushMessage: (message) => (state.messages = [...state.messages, message]),
+    replaceMessage: (index, message) => (state.messages = state.messages.with(index, message)),
+  };
+  const transport = new DefaultChatTransport({ api: process.argv[2] + '/api/chat' });
+  const chat = new AbstractChat({ state, transport, onError: console.error });
+  const print = () =>
+    console.log(chat.messages.map(({ parts }) => parts.map(({ text }) => text).join('')).join());
+  for (const text of ['one', 'two', 'three']) await chat.sendMessage({ text });
+  await chat.resumeStream();
+  print();
+  await chat.regenerate();
+  print();`;
 
 /** `front` gets the ports of the old and the new gateway, and returns the address for browsers. */
 async function survivesAll(front: (ports: readonly [number, number]) => Promise<string>) {
   const { cwd, start, callOf } = await startAnswers();
-  const entryPoints = ['page/index.html', 'page/main.ts'];
-  const page = { entryPoints, outdir: join(cwd, 'dist'), loader: { '.html': 'copy' } } as const;
-  buildSync({ ...page, absWorkingDir: cwd, bundle: true });
+  buildPage(cwd);
   const ports = [await freePort(), await freePort()] as const;
   const oldChat = await start('chat.ts', 'chat-1');
   const oldGateway = await start('gateway.ts', 'gateway-1', ports[0]);
@@ -135,7 +179,7 @@ async function survivesAll(front: (ports: readonly [number, number]) => Promise<
   await expectShown([killed.tab], 'one', 'The answer has failed.');
 }
 
-describeAgent('the example with answers', () => {
+describe('the example with answers', () => {
   test('compiles', LONG, async () => {
     const tsc = answersProject().run(['../node_modules/typescript/bin/tsc']);
     expect(await tsc.exit(240_000), tsc.log).toBe(0);
@@ -150,8 +194,8 @@ describeAgent('the example with answers', () => {
     expect(await (await fetch(url)).text()).toContain('Ask about your order');
     expect(await (await ask(url, 'Where is it?')).text()).toMatch(/ shipped\..*"finish".*DONE/s);
     expect((await ask(url, '')).status).toBe(400);
-    expect((await fetch(`${url}/api/chat/${randomUUID()}/stream`)).status).toBe(404);
-    await expectCleanStop(launcher);
+    expect((await fetch(`${url}/api/chat/${randomUUID()}/stream`)).status).toBe(204);
+    await expectCleanStop(launcher, 0);
   });
 
   describeLastRelease('beside nodes of release', () => {
@@ -284,6 +328,101 @@ describeAgent('the example with answers', () => {
       for (const program of programs) await expectCleanStop(program);
     });
 
+    test(
+      'a chat of three questions with the default ids of the SDK gets three answers from three runs of the model, and a regeneration gets a fourth',
+      LONG,
+      async () => {
+        const { url, write, run, runs, calls, callOf } = await startPair();
+        write('client.mjs', CHAT_CLIENT);
+        const client = run(['client.mjs', url]);
+        for (const [index, prompt] of ['one', 'two', 'three', 'three'].entries()) {
+          (await callOf(prompt)).end(`run ${index + 1}`);
+          calls.delete(prompt);
+        }
+        expect([await client.exit(), client.stderr, client.stdout, runs]).toEqual([
+          0,
+          '',
+          'one,run 1,two,run 2,three,run 3\none,run 1,two,run 2,three,run 4\n',
+          ['one', 'two', 'three', 'three'],
+        ]);
+      },
+    );
+
+    test(
+      'a question that is posted four times to two replicas runs the model once',
+      LONG,
+      async () => {
+        const { url, runs, callOf } = await startPair();
+        const id = randomUUID();
+        const responses = await Promise.all(range(4).map(() => ask(url, 'same', id)));
+        const model = await callOf('same');
+        model.end('the answer');
+        expect(runs).toEqual(['same']);
+        for (const response of responses) expect(await response.text()).toContain('the answer');
+        expect(runs).toEqual(['same']);
+      },
+    );
+
+    test(
+      'a chat whose answer has ended gets 204 unless it names the question, and 503 without a replica',
+      LONG,
+      async () => {
+        const { url, replicas, gateway, callOf } = await startPair();
+        const id = randomUUID();
+        const response = await ask(url, 'ended', id);
+        (await callOf('ended')).end('the answer');
+        await response.text();
+        const follow = (query = '') => fetch(`${url}/api/chat/${id}/stream${query}`);
+        expect((await follow()).status).toBe(204);
+        expect(await (await follow('?question=ended')).text()).toContain('the answer');
+        for (const replica of replicas) await expectCleanStop(replica);
+        await expect.poll(async () => (await follow()).status).toBe(503);
+        expect(gateway.stderr).toBe('');
+      },
+    );
+
+    describeBrowser('the page', () => {
+      test(
+        'asks once for a double click, keeps its question in a reload, resumes after a lost connection, and follows its address',
+        LONG,
+        async () => {
+          const { url, gateway, startGateway, runs, callOf } = await startPair();
+          const tab = await (await openTabs())(url);
+          const expectQuestion = (text: string) =>
+            expect.poll(() => tab.inputValue('input')).toBe(text);
+          await tab.fill('input', 'Shipped');
+          await tab.dblclick('#ask');
+          const model = await callOf('Shipped');
+          model.write('Your order');
+          await tab.reload();
+          await expectShown([tab], 'Your order', 'Answering');
+          await expectQuestion('Shipped');
+
+          gateway.child.kill('SIGKILL');
+          await gateway.exit();
+          await expectShown([tab], 'Your order', 'Reconnecting…');
+          await picture(tab, 'answers-reconnecting');
+          model.end(' has left.');
+          await startGateway();
+          await expectShown([tab], 'Your order has left.', 'Complete');
+          await picture(tab, 'answers-complete');
+
+          const first = tab.url();
+          await tab.fill('input', 'When');
+          await tab.click('#ask');
+          const second = await callOf('When');
+          second.write('Today');
+          await expectShown([tab], 'Today', 'Answering');
+          await tab.goto(first);
+          await expectShown([tab], 'Your order has left.', 'Complete');
+          await expectQuestion('Shipped');
+          await tab.goto(`${url}/#chat=unknown`);
+          await expectShown([tab], '', 'This answer is not available. Please ask again.');
+          expect(runs).toEqual(['Shipped', 'When']);
+        },
+      );
+    });
+
     test('an answer keeps its slot after its reader has left', LONG, async () => {
       const { start, write, calls, callOf } = await startAnswers();
       write('chat.ts', replaced(CHAT, `answer: ${SLOTS}`, 'answer: 1'));
@@ -313,7 +452,8 @@ describeAgent('the example with answers', () => {
         await startNode();
         const chat = Cluster.actors.service('chat');
         await chat.waitFor('answer');
-        for await (const { type, delta } of chat.stream('answer', { id: crypto.randomUUID(), prompt: 'new' }))
+        const messages = [{ id: 'q', role: 'user', parts: [{ type: 'text', text: 'new' }] }];
+        for await (const { type, delta } of chat.stream('answer', { id: 'chat', messages }))
           console.log(type === 'start' ? 'ready' : (delta ?? type));
         await Cluster.stop();`),
         );
@@ -328,7 +468,7 @@ describeAgent('the example with answers', () => {
         await until('from the old replica');
         await fetch(`${url}/api/chat/${id}/stop`, { method: 'POST' });
         expect(await until(END)).toContain('"abort"');
-        await expectCleanStop(oldChat);
+        await expectCleanStop(oldChat, 0);
 
         const caller = await start('old-caller.ts', 'old-caller');
         const model = await callOf('new');

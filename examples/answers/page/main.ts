@@ -1,49 +1,80 @@
-// The page keeps the answer's id in its address, so a reload and a second tab find the answer.
-import { DefaultChatTransport, type UIMessageChunk } from 'ai';
+// The page keeps its question in its address, so a reload and a second tab find the answer.
+import { DefaultChatTransport, generateId, type UIMessage, type UIMessageChunk } from 'ai';
 
 const element = <T extends HTMLElement>(selector: string) => document.querySelector(selector) as T;
 const [tool, text, status] = [element('#tool'), element('#text'), element('#status')];
 const [ask, stop] = [element<HTMLButtonElement>('#ask'), element<HTMLButtonElement>('#stop')];
-const idOf = () => location.hash.slice(1);
+const input = element<HTMLInputElement>('input');
+
+const address = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+function urlOf(action: 'stream' | 'stop'): string {
+  const { chat = '', question = '' } = address();
+  return `/api/chat/${encodeURIComponent(chat)}/${action}?${new URLSearchParams({ question })}`;
+}
 
 /** This is the transport that `useChat` uses. */
 const transport = new DefaultChatTransport({
-  prepareSendMessagesRequest: ({ id }) => ({
-    body: { id, prompt: element<HTMLInputElement>('input').value },
-  }),
+  prepareReconnectToStreamRequest: () => ({ api: urlOf('stream') }),
 });
 
-async function show(opening: Promise<ReadableStream<UIMessageChunk> | null>) {
-  for (const part of [tool, text]) part.textContent = '';
-  status.textContent = 'Answering';
-  ask.disabled = true;
-  // A proxy can make a broken connection look complete, so only the last chunk is proof of that.
-  let outcome = 'The answer has failed.';
-  try {
-    for await (const chunk of (await opening) ?? []) {
-      stop.disabled = false;
-      if (chunk.type === 'error') break;
-      if (chunk.type === 'text-delta') text.append(chunk.delta);
-      if (chunk.type === 'tool-output-available') tool.append(JSON.stringify(chunk.output));
-      if (chunk.type === 'finish') outcome = 'Complete';
-      if (chunk.type === 'abort') outcome = 'Stopped';
-    }
-  } catch (error) {
-    console.error(error);
-    const { statusCode } = Object(error);
-    if (statusCode === 404) outcome = 'This answer is no longer available.';
-    if (statusCode === 503) outcome = 'The service is busy. Please try again.';
+/** Shows an answer from its start, and returns its outcome, or nothing if the connection broke. */
+async function read(stream: ReadableStream<UIMessageChunk> | null, signal: AbortSignal) {
+  if (!stream) return 'This answer is not available. Please ask again.';
+  for await (const chunk of stream) {
+    signal.throwIfAborted();
+    if (chunk.type === 'start') for (const part of [tool, text]) part.textContent = '';
+    if (chunk.type === 'text-delta') text.append(chunk.delta);
+    if (chunk.type === 'tool-output-available') tool.append(JSON.stringify(chunk.output));
+    // A proxy can make a broken connection look complete, so only these chunks end an answer.
+    if (chunk.type === 'finish') return 'Complete';
+    if (chunk.type === 'abort') return 'Stopped';
+    if (chunk.type === 'error') return 'The answer has failed.';
+    setStatus('Answering', { isBusy: true, canStop: true });
   }
-  status.textContent = outcome;
-  ask.disabled = false;
-  stop.disabled = true;
+  return undefined;
+}
+
+function setStatus(message: string, { isBusy = false, canStop = false } = {}): void {
+  if (status.textContent !== message) status.textContent = message;
+  ask.disabled = isBusy;
+  stop.disabled = !canStop;
+}
+
+let showing = new AbortController();
+
+/** Shows the answer that the address names. With `message`, it first asks that question. */
+async function show(message?: UIMessage): Promise<void> {
+  showing.abort();
+  showing = new AbortController();
+  const { signal } = showing;
+  const { chat, prompt } = address();
+  input.value = prompt ?? input.defaultValue;
+  for (const part of [tool, text]) part.textContent = '';
+  if (!chat) return setStatus('');
+  setStatus('Connecting…', { isBusy: true });
+  const call = { chatId: chat, abortSignal: signal, messageId: undefined };
+  for (let attempt = 0; attempt < 60 && !signal.aborted; attempt++) {
+    const isAsking = message && attempt === 0;
+    const opening = isAsking
+      ? transport.sendMessages({ ...call, trigger: 'submit-message', messages: [message] })
+      : transport.reconnectToStream(call);
+    const outcome = await opening
+      .then((stream) => read(stream, signal))
+      .catch(({ statusCode }) => isAsking && statusCode === 503 && 'Too busy. Please try again.');
+    if (signal.aborted) return;
+    if (outcome) return setStatus(outcome);
+    setStatus('Reconnecting…', { isBusy: true });
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+  }
+  if (!signal.aborted) setStatus('There is no connection. Please reload the page.');
 }
 
 element('form').onsubmit = (event) => {
   event.preventDefault();
-  history.replaceState(null, '', `#${crypto.randomUUID()}`);
-  const unused = { messages: [], messageId: undefined, abortSignal: undefined };
-  void show(transport.sendMessages({ chatId: idOf(), trigger: 'submit-message', ...unused }));
+  const [chat, question, prompt] = [crypto.randomUUID(), generateId(), input.value];
+  history.pushState(null, '', `#${new URLSearchParams({ chat, question, prompt })}`);
+  void show({ id: question, role: 'user', parts: [{ type: 'text', text: prompt }] });
 };
-stop.onclick = () => fetch(`/api/chat/${idOf()}/stop`, { method: 'POST' });
-if (idOf()) void show(transport.reconnectToStream({ chatId: idOf() }));
+stop.onclick = () => fetch(urlOf('stop'), { method: 'POST' }).catch(console.error);
+addEventListener('hashchange', () => show());
+void show();

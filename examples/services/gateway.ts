@@ -3,6 +3,7 @@ import { Cluster, ClusterError, ServiceError } from 'chartmesh';
 import { sendEvents } from 'chartmesh/web';
 import { startNode } from './node.ts';
 import type { methods } from './pricing.ts';
+import { refusal } from './refusal.ts';
 
 const pricing = Cluster.actors.service<typeof methods>('pricing', {
   by: 'leastPending',
@@ -43,6 +44,6 @@ createServer(async ({ url = '', headers }, response) => {
     if (url !== '/quotes') send({ status: 200, body: await route(url, meta) });
     else await sendEvents(response, pricing.stream('quotes', undefined, { meta }));
   } catch (error) {
-    send(failure(error));
+    send(failure(refusal(error)));
   }
 }).listen(Number(process.env.HTTP_PORT), '127.0.0.1', () => console.log('ready'));

@@ -6,7 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { spawn } from '../../harness/child-process.mjs';
-import { blockOf } from '../../harness/manual/blocks.ts';
+import { blockOf, everyBlockOf, filesOf } from '../../harness/manual/blocks.ts';
+import { runFiles } from '../manual/pages/run-program.ts';
+import { replaced } from '../manual/programs/load-source.ts';
 import { freePort } from '../support/free-port.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -58,12 +60,56 @@ test('the code blocks of the guide to services equal the files of examples/servi
     blockOf('docs/cluster/services.md', '// inventory.ts'),
     blockOf('docs/cluster/services.md', '// pricing.ts'),
     blockOf('docs/cluster/services.md', '// gateway.ts'),
+    blockOf('docs/cluster/services.md', '// refusal.ts'),
   ];
   for (const block of blocks) {
     const [line = ''] = block.split('\n');
     expect(block).toBe(`${line}\n${read(`examples/services/${line.slice(3)}`)}`);
   }
 });
+
+test.each([
+  ['the gateway', 'await pay(item)'],
+  ['a method', "await pricing.ask('quote', { item })"],
+])(
+  'the gateway answers 404 or 409 if an entity that %s asks refuses the event',
+  async (_, call) => {
+    const files = filesOf(everyBlockOf('docs/cluster/services.md', 'ts'));
+    const node = `
+    import { Cluster } from 'chartmesh';
+    import { defineKind, entities, memoryStore } from 'chartmesh/durable';
+    import { createMachine } from 'xstate';
+    import { refusal } from './refusal.ts';
+    const machine = createMachine({
+      initial: 'empty',
+      states: { empty: { on: { close: 'closed' } }, closed: { type: 'final' } },
+    });
+    const orders = entities(Cluster, defineKind({ name: 'orders', machine }));
+    globalThis.pay = (key) => orders.get(key).ask({ type: 'pay' });
+    export async function startNode() {
+      await Cluster.start({ port: ${await freePort()}, store: memoryStore() });
+      await orders.create('empty');
+      await (await orders.create('closed')).ask({ type: 'close' });
+      const quote = ({ item }) => pay(item).catch((error) => Promise.reject(refusal(error)));
+      await Cluster.actors.serve('pricing', { quote });
+    }`;
+    const gateway = replaced(files['gateway.ts'] ?? '', /await pricing.ask\(.*\)/, call);
+    const port = await freePort();
+    const env = { ...process.env, HTTP_PORT: `${port}` };
+    await runFiles({ ...files, 'node.ts': node, 'gateway.ts': gateway }, 'gateway.ts', {
+      env,
+    }).until(/ready/);
+    const answers = ['unknown', 'empty', 'closed'].map(async (key) => {
+      const response = await fetch(`http://127.0.0.1:${port}/quote/${key}`);
+      return [response.status, await response.json()];
+    });
+    expect(await Promise.all(answers)).toEqual([
+      [404, { error: 'not_found' }],
+      [409, { error: 'no_transition' }],
+      [409, { error: 'finished' }],
+    ]);
+  },
+);
 
 test('a deploy of every service under load fails no request and cuts no stream', {
   timeout: 480_000,

@@ -3,14 +3,15 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { connect, createServer as createProxy, type Socket } from 'node:net';
 import type { Page } from 'playwright-core';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { replaced, sourceOf } from '../manual/programs/load-source.ts';
 import { frameworkProject } from '../package/framework-project.ts';
 import { packedTarball } from '../package/packed.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres } from '../support/postgres-server.ts';
-import { copyExample, describeAgent, LONG, PACKAGE_FILE } from './agent-project.ts';
+import { copyExample, LONG, PACKAGE_FILE } from './agent-project.ts';
+import { failNext, picture } from './pages.ts';
 
 const FIRST_WRITE_WINS = `
   import { pool, services } from './services.ts';
@@ -106,7 +107,7 @@ async function say(page: Page, text: string) {
   await button(page, 'Send').click();
 }
 
-describeAgent('the agent example', () => {
+describe('the agent example', () => {
   describePostgres('on PostgreSQL', () => {
     describeBrowser('in Chromium', () => {
       test(
@@ -183,7 +184,13 @@ describeAgent('the agent example', () => {
           await expectShown(page, ...offered);
           await button(page, 'Approve').waitFor();
           expect(program.stdout).not.toContain('refund');
-          await button(page, 'Approve').click();
+          await failNext(page, 'ask', 'forbidden', 'no');
+          await button(page, 'Deny').click();
+          await expectShown(page, ...offered, 'The request failed: forbidden (delivered: no)');
+          // The second click is refused, which the page must not show as a failure.
+          await button(page, 'Approve').evaluate((approve) => {
+            for (const _ of [1, 2]) Object(approve).click();
+          });
           const refunded = '20 EUR were refunded.';
           await expectShown(page, ...offered, refunded, `Here is the outcome. ${refunded}`);
           expect(program.stdout.match(/refund of 20 EUR/g)).toHaveLength(1);
@@ -193,6 +200,10 @@ describeAgent('the agent example', () => {
           program.child.kill('SIGTERM');
           expect(await program.exit(), program.log).toBe(0);
           expect(program.stderr).toBe('');
+          await expect
+            .poll(() => page.locator('p[role=status]').allTextContents())
+            .toEqual(['Reconnecting…']);
+          await picture(page, 'agent-reconnecting');
         },
       );
     });

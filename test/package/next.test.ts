@@ -189,6 +189,23 @@ describePostgres('the Next.js example', () => {
         await expect.poll(() => heading(clicked)).toBe('1000 cents, paid');
         expect(app.charges).toHaveLength(2);
 
+        // Both submissions of a double click name one order, and Back leads to a form for another.
+        const twice = await app.newOrder();
+        const used = twice.url();
+        await twice.goBack();
+        const created = new Set<string | undefined>();
+        let submissions = 0;
+        twice.on('response', (response) => {
+          if (response.request().method() !== 'POST') return;
+          const target = response.headers()['x-action-redirect'];
+          if (target && ++submissions) created.add(target);
+        });
+        await twice.getByText('New order').evaluate((submit) => {
+          for (const _ of [1, 2]) Object(submit).click();
+        });
+        await expect.poll(() => [submissions, created.size]).toEqual([2, 1]);
+        await twice.waitForURL((url) => url.pathname.startsWith('/orders/') && url.href !== used);
+
         const fresh = await app.newOrder();
         await fresh.goto(fresh.url().replace('/orders/', '/ops/entities/orders/'));
         await click(fresh, 'Send event');

@@ -18,7 +18,8 @@ function Part({ part }: { part: UIMessage['parts'][number] }) {
 }
 
 function Chat({ id }: { id: string }) {
-  const { messages, waiting, unapproved, canStop, error, say, stop, decide } = useAgent(id);
+  const { messages, waiting, unapproved, canStop, isOffline, error, say, stop, decide } =
+    useAgent(id);
   // The buttons appear only once the page shows the calls that they approve.
   const canDecide = messages
     .at(-1)
@@ -49,6 +50,7 @@ function Chat({ id }: { id: string }) {
           <p>{text}</p>
         </article>
       ))}
+      {isOffline && <p role="status">Reconnecting…</p>}
       {error && <p role="alert">{error.message}</p>}
       <form action={(data) => say(String(data.get('text')))}>
         <input name="text" aria-label="Message" placeholder="Ask, or request a refund" required />

@@ -13,6 +13,7 @@ const client = connect<Api>('/api');
 export function useAgent(id: string) {
   const chat = chatOf(client, id);
   const state = useSelector(chat, (snapshot) => snapshot);
+  const connection = useSelector(client.connection, ({ status }) => status);
   const load = useMemo(() => rowsOf('/messages', id), [id]);
   const transport = useMemo(() => new EntityTransport(chat, load), [chat, load]);
   const { messages, status, error, sendMessage, setMessages, resumeStream } = useChat({
@@ -41,6 +42,8 @@ export function useAgent(id: string) {
     };
   }, [isFollowing, savedTurn, transport, load, setMessages, resumeStream]);
 
+  const { failure } = state;
+  const isDefinite = failure?.delivered === 'no' && failure.reason !== 'refused';
   const isUpToDate =
     state.status === 'missing' || (state.matches('idle') && turn === transport.turn);
   return {
@@ -49,7 +52,9 @@ export function useAgent(id: string) {
     /** The ids of the tool calls that wait for `approve` or `deny`. */
     unapproved: state.matches({ busy: 'approving' }) ? calls.map((call) => call.toolCallId) : [],
     canStop: state.can({ type: 'stop' }),
-    error: error ?? loadError ?? state.failure,
+    isOffline: connection === 'offline',
+    // After `refused` or `maybe`, the chat itself shows what has become of the click.
+    error: error ?? loadError ?? (isDefinite ? failure : undefined),
     say(text: string) {
       if (isUpToDate && !isFollowing) void sendMessage({ text });
       else chat.send({ type: 'say', text });

@@ -23,11 +23,11 @@ const CARRIER = [
   'book: halted after attempt 2; idempotency key: carriers/a/KEY',
   'for its history, run: chartmesh history carriers/a',
   `N s ago: halted: ${CAUSE}`,
+  'the following commands need nodes with `guestsMayManage: true`',
   'to try again: chartmesh retry carriers/a',
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',
   "  to avoid resolving a later call by mistake, add: --idempotency-key 'carriers/a/KEY'",
   'to cancel it with an event: chartmesh retry carriers/a --event EVENT',
-  'the nodes accept such commands only if they have `guestsMayManage: true`',
 ];
 
 async function expectExplained(cli: (...args: string[]) => ReturnType<typeof callProgram>) {

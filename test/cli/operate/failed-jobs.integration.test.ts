@@ -143,13 +143,13 @@ test('the console groups failed jobs by cause, and can retry a group or a single
   await expect
     .poll(async () => (await problems()).map(({ title }) => title))
     .toEqual([
-      '2 faxes failed in dial: 503 on [hidden]',
-      '1 instance of faxes failed in dial: 401 on [hidden]',
-      '1 instance of faxes failed in bill: declined',
+      'faxes: 2 failed in dial: 503 on [hidden]',
+      'faxes: 1 failed in dial: 401 on [hidden]',
+      'faxes: 1 failed in bill: declined',
     ]);
   expect((await ops.view<Overview>('overview')).problems).toMatchObject([
     {
-      title: '4 faxes failed',
+      title: 'faxes: 4 failed',
       detail: expect.stringContaining('401 on [hidden]'),
       place: FAILED,
     },

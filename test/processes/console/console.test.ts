@@ -185,7 +185,7 @@ describeBrowser('the console in a browser', () => {
   test('an operator retries the 500 entities that one outage has halted with "Retry all"', async () => {
     await shop.haltCharges(Array.from({ length: 500 }, (_, n) => `c-${n}`));
     const page = await open('/');
-    const problem = page.getByRole('listitem').filter({ hasText: '500 charges halted' });
+    const problem = page.getByRole('listitem').filter({ hasText: 'charges: 500 halted' });
     await problem.getByRole('button', { name: 'Retry all' }).click();
     await page.getByRole('heading', { name: 'Retry 500 entities' }).waitFor();
     shop.outage.isOn = false;

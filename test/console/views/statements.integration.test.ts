@@ -82,7 +82,11 @@ test('the console shows the error of a failing feed and the keys that it holds u
   expect(feed?.keys?.toSorted()).toEqual(['l-1', 'l-3']);
   expect(feed?.failure?.error).toBe('no column for [hidden]');
   expect((await view<Overview>('overview')).problems).toMatchObject([
-    { detail: 'Its handler fails for 2 loans: no column for [hidden]' },
+    {
+      detail: expect.stringMatching(
+        /^Its handler fails for loans\/l-\d, loans\/l-\d\. The latest error, .* ago: no column for \[hidden\]/,
+      ),
+    },
   ]);
   expect(JSON.stringify(await view('cluster'))).not.toContain(IBAN);
   const holderOf = async (key: string) =>

@@ -373,9 +373,7 @@ describeBrowser('the console in a browser', () => {
     await page.getByText(/\d+ min left/).waitFor();
     const newsletter = await newsletters.create('n');
     await page.getByRole('link', { name: 'Overview' }).click();
-    await page
-      .getByRole('link', { name: 'the limit mail is paused until resumed, by ada' })
-      .click();
+    await page.getByRole('link', { name: /^the limit mail is paused .*, by ada;/ }).click();
     await click(page, 'Resume mail');
     await confirm(page, 'Resume');
     await newsletter.result();

@@ -1,12 +1,12 @@
 /** What nodes know about the code of their kinds, in the console and in `doctor`. */
 import { expect, test } from 'vitest';
-import { createMachine, fromTransition, setup, spawnChild } from 'xstate';
+import { createMachine, fromTransition } from 'xstate';
 import type { ClusterView, MachineView, Overview } from '../../../src/console/protocol/views.ts';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { NotDurableError } from '../../../src/errors/machines.ts';
 import { EntitiesLeftBehindError } from '../../../src/errors/stores.ts';
 import { KindWarnings } from '../../../src/inventory/kind-warnings.ts';
-import { sequence, step } from '../../../src/machine.ts';
+import { sequence } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { consoleOf } from '../client.ts';
@@ -23,13 +23,13 @@ async function started(store = memoryStore(), nodeName = 'a') {
 
 const passesWith = (text: string) => ({ code: 0, stdout: expect.stringContaining(text) });
 
-test('a warning about two spawned steps with the same id is shown until the kind is served again, and fails no command', async () => {
+test('a warning about a part that hides a field of the input is shown until the kind is served again, and fails no command', async () => {
   const { cluster, cli, titles } = await started();
-  const machine = setup({ actors: { pack: step(async () => {}) } }).createMachine({
-    entry: [spawnChild('pack', { id: 'box' }), spawnChild('pack', { id: 'box' })],
-  });
+  const machine = sequence<object>()
+    .step('box', async () => 1)
+    .done();
   const orders = entities(cluster, defineKind({ name: 'orders', machine }));
-  await orders.create('o/1');
+  await orders.create('o/1', { box: 2 });
   expect(await cli('doctor')).toMatchObject(passesWith('orders/o/1: '));
   expect(await titles()).toEqual([expect.stringContaining('box')]);
   expect(await cli('ls')).toMatchObject({ code: 0, stderr: '' });
@@ -38,11 +38,10 @@ test('a warning about two spawned steps with the same id is shown until the kind
   expect(await cli('doctor')).toMatchObject(passesWith('no problem found'));
 });
 
-test('`doctor` reports a machine that uses an undefined delay', async () => {
+test('`doctor` reports a kind that remembers idempotency keys for only a moment', async () => {
   const { cluster, cli } = await started();
-  const machine = createMachine({ after: { soon: {} } });
-  await entities(cluster, defineKind({ name: 'orders', machine })).started;
-  expect(await cli('doctor')).toMatchObject(passesWith("uses the delay 'soon'"));
+  await entities(cluster, defineKind({ ...plain, onceForMs: 24 })).started;
+  expect(await cli('doctor')).toMatchObject(passesWith('for only 24 ms'));
 });
 
 test('the console and `doctor` report entities that were left in the old store when their kind got its own store', async () => {

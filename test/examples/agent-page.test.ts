@@ -102,6 +102,10 @@ const expectShown = (page: Page, ...texts: string[]) =>
   expect.poll(() => shown(page)).toEqual(texts);
 const untilIdle = (page: Page) => expect.poll(() => button(page, 'Stop').isDisabled()).toBe(true);
 
+const UNSENT = 'If your message is not shown above, send it again.';
+const expectStatus = (page: Page, ...texts: string[]) =>
+  expect.poll(() => page.locator('p[role=status]').allTextContents()).toEqual(texts);
+
 async function say(page: Page, text: string) {
   await page.getByLabel('Message').fill(text);
   await button(page, 'Send').click();
@@ -184,6 +188,9 @@ describe('the agent example', () => {
           await expectShown(page, ...offered);
           await button(page, 'Approve').waitFor();
           expect(program.stdout).not.toContain('refund');
+          await failNext(page, 'ask', 'timeout', 'maybe');
+          await say(page, 'Lost');
+          await expectStatus(page, UNSENT);
           await failNext(page, 'ask', 'forbidden', 'no');
           await button(page, 'Deny').click();
           await expectShown(page, ...offered, 'The request failed: forbidden (delivered: no)');
@@ -200,9 +207,7 @@ describe('the agent example', () => {
           program.child.kill('SIGTERM');
           expect(await program.exit(), program.log).toBe(0);
           expect(program.stderr).toBe('');
-          await expect
-            .poll(() => page.locator('p[role=status]').allTextContents())
-            .toEqual(['Reconnecting…']);
+          await expectStatus(page, UNSENT, 'Reconnecting…');
           await picture(page, 'agent-reconnecting');
         },
       );

@@ -18,7 +18,7 @@ function Part({ part }: { part: UIMessage['parts'][number] }) {
 }
 
 function Chat({ id }: { id: string }) {
-  const { messages, waiting, unapproved, canStop, isOffline, error, say, stop, decide } =
+  const { messages, waiting, unapproved, canStop, isUnsent, isOffline, error, say, stop, decide } =
     useAgent(id);
   // The buttons appear only once the page shows the calls that they approve.
   const canDecide = messages
@@ -50,6 +50,7 @@ function Chat({ id }: { id: string }) {
           <p>{text}</p>
         </article>
       ))}
+      {isUnsent && <p role="status">If your message is not shown above, send it again.</p>}
       {isOffline && <p role="status">Reconnecting…</p>}
       {error && <p role="alert">{error.message}</p>}
       <form action={(data) => say(String(data.get('text')))}>

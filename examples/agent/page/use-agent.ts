@@ -13,7 +13,6 @@ const client = connect<Api>('/api');
 export function useAgent(id: string) {
   const chat = chatOf(client, id);
   const state = useSelector(chat, (snapshot) => snapshot);
-  const connection = useSelector(client.connection, ({ status }) => status);
   const load = useMemo(() => rowsOf('/messages', id), [id]);
   const transport = useMemo(() => new EntityTransport(chat, load), [chat, load]);
   const { messages, status, error, sendMessage, setMessages, resumeStream } = useChat({
@@ -21,6 +20,8 @@ export function useAgent(id: string) {
     transport,
   });
   const [loadError, setLoadError] = useState<Error>();
+  const [isUnsent, setUnsent] = useState(false);
+  const connection = useSelector(client.connection, ({ status }) => status);
 
   const { turn = 0, position = 0, queue = [], calls = [] } = state.context ?? {};
   const isFollowing = status === 'submitted' || status === 'streaming';
@@ -52,12 +53,15 @@ export function useAgent(id: string) {
     /** The ids of the tool calls that wait for `approve` or `deny`. */
     unapproved: state.matches({ busy: 'approving' }) ? calls.map((call) => call.toolCallId) : [],
     canStop: state.can({ type: 'stop' }),
+    /** Whether the last message may not have reached the queue. */
+    isUnsent,
     isOffline: connection === 'offline',
     // After `refused` or `maybe`, the chat itself shows what has become of the click.
     error: error ?? loadError ?? (isDefinite ? failure : undefined),
     say(text: string) {
+      setUnsent(false);
       if (isUpToDate && !isFollowing) void sendMessage({ text });
-      else chat.send({ type: 'say', text });
+      else chat.ask({ type: 'say', text }).catch(() => setUnsent(true));
     },
     stop: () => chat.send({ type: 'stop', turn, position, draft: state.progress.think ?? '' }),
     decide: (type: 'approve' | 'deny') => chat.send({ type, turn, position }),

@@ -72,5 +72,7 @@ test('a retry that ends in another halt says whether it has called a step', () =
   expect(haltedAgain(before, viewOf({ ann: 2, bob: 1 }))?.remark).toMatch(
     /^The entity has called the step "ann", and halted again/,
   );
-  expect(haltedAgain(before, viewOf({ ann: 1 }))).toBeUndefined();
+  expect(haltedAgain(before, { ...viewOf({ ann: 1 }), halted: 'no response' })).toEqual({
+    remark: 'The entity has halted again: no response',
+  });
 });

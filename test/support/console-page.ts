@@ -8,6 +8,13 @@ export async function textsOf(page: Page, selector: string): Promise<readonly st
     (each.innerText ?? each.textContent).replace(/\\s+/g, ' ').trim())`);
 }
 
+export const click = (page: Page, name: string): Promise<void> =>
+  page.getByRole('button', { name, exact: true }).first().click();
+
+/** Clicks a button of the open dialog. */
+export const confirm = (page: Page, name: string): Promise<void> =>
+  page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+
 /** Waits for the view, its chart if it has one, and the font. */
 export async function isDrawn(page: Page): Promise<void> {
   await page.waitForSelector('h1');

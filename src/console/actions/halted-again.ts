@@ -1,14 +1,17 @@
-/** Tells an operator whether a retry that ended in another halt has called a step again. */
+/** Describes a retry after which the entity has halted or failed again. */
+import { isDeepStrictEqual } from 'node:util';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
+import { FAILED_STATE } from '../../inventory/failed-jobs.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import { attemptedCalls, callsToConfirm } from '../../operations/interventions.ts';
 import type { Outcome } from '../protocol/actions.ts';
 
-/** Compares the entity before and after the retry. Undefined if no `atMostOnce` step halts it. */
-export function haltedAgain(before: InstanceView, after: InstanceView): Outcome | undefined {
+/** Compares the entity before and after the retry, to say whether a step was called again. */
+export function haltedAgain(before: InstanceView, after: InstanceView): Outcome {
+  const plain = { remark: `The entity has halted again: ${after.halted}` };
   const open = callsToConfirm(after).map(({ id }) => id);
-  if (open.length === 0) return undefined;
+  if (open.length === 0) return plain;
   const [earlier, now] = [attemptedCalls(before), attemptedCalls(after)];
   const called = now.filter((call) => !areConfirmed([call], earlier)).map(({ id }) => id);
   const advice = `${repetitionWarning(open)} If the provider has not carried out the call, start a new retry.`;
@@ -17,5 +20,13 @@ export function haltedAgain(before: InstanceView, after: InstanceView): Outcome 
   }
   // Claim that no step was called only if none has disappeared, because a missing step may have
   // been called and have succeeded.
-  return now.length === earlier.length ? { noEffect: `No step was called. ${advice}` } : undefined;
+  return now.length === earlier.length ? { noEffect: `No step was called. ${advice}` } : plain;
+}
+
+/**
+ * The retry of a debounced key's job starts another job, and leaves this one as it was. So a job
+ * has failed again only if its trace has changed.
+ */
+export function hasFailedAgain(before: InstanceView, after: InstanceView): boolean {
+  return FAILED_STATE in after.states && !isDeepStrictEqual(before.trace, after.trace);
 }

@@ -10,6 +10,8 @@ import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
 import { SupersededJobs } from '../../operations/stale-keys.ts';
 import type { Batch, BatchResult } from '../protocol/actions.ts';
+import { kindOf } from '../protocol/place.ts';
+import type { Row } from '../protocol/views.ts';
 import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
 import { notingSecrets } from '../views/quoted.ts';
 import { listRows } from '../views/rows.ts';
@@ -20,6 +22,8 @@ import { ForgetBody, RetryBody, SendBody } from './bodies.ts';
  * the count can push those keys onto later pages.
  */
 const MAX_PAGES = 5;
+/** How many entities of a batch are read to find kept outputs. */
+const MAX_SAMPLED = 20;
 
 const BatchBody = v.object({
   after: v.nullable(v.string()),
@@ -36,7 +40,20 @@ export async function keys(call: Call): Promise<Batch> {
   const { rows, next } = await pageAt(call, after);
   const queued = rows.filter(({ isQueued }) => isQueued).map(({ key }) => key);
   const unfinished = rows.filter(({ isFinished }) => !isFinished).length;
-  return { after, keys: rows.map(({ key }) => key), queued, unfinished, next };
+  const hasOutputs = call.place.status === 'halted' && (await haveOutputs(call, rows));
+  const batch = { after, keys: rows.map(({ key }) => key), queued, unfinished, next };
+  return { ...batch, ...(hasOutputs && { hasOutputs }) };
+}
+
+/**
+ * A list does not show kept outputs, so this reads one entity for each error. Entities that halted
+ * with the same error have usually done so at the same point.
+ */
+async function haveOutputs(call: Call, rows: readonly Row[]): Promise<boolean> {
+  const kind = kindOf(call.place.machine) ?? '';
+  const samples = [...new Map(rows.map(({ halted, key }) => [halted, key])).values()];
+  const views = samples.slice(0, MAX_SAMPLED).map((key) => call.blockers.viewOf(kind, key));
+  return (await Promise.all(views)).some((view) => view?.hasOutputs ?? true);
 }
 
 async function actOnBatch(

@@ -13,11 +13,12 @@ import {
   interventionText,
   latestIntervention,
 } from '../../operations/interventions.ts';
+import { pause } from '../../support/timers.ts';
 import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
 import { type Call, entityIn, senderIn } from '../views/call.ts';
 import { Fields, ForgetBody, RetryBody, SendBody, SentEvent } from './bodies.ts';
-import { haltedAgain } from './halted-again.ts';
+import { haltedAgain, hasFailedAgain } from './halted-again.ts';
 
 const GONE = { noEffect: 'The entity no longer exists.' };
 const UNCONFIRMED = {
@@ -26,6 +27,9 @@ const UNCONFIRMED = {
 };
 
 const CONTINUES = 'The job has not ended: its step had begun, and continues with all its retries.';
+
+const FAILED_AGAIN = 'The job has resumed, and has failed again. Its page shows the new error.';
+const SETTLE_MS = 1_000;
 
 const STALE = 'No step was called, since the entity has changed after you opened this dialog.';
 
@@ -52,15 +56,34 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
   const plain = { resetAttempts, [CONFIRMED]: confirmed };
   const options = { by: call.user.id, outputs, failed, ...(event ? { event } : plain) };
   try {
-    if (await handle.retry(key, options)) return {};
+    if (!(await handle.retry(key, options))) {
+      const refusal = failed ? 'The job is no longer failed.' : 'The entity is not halted now.';
+      return await overtaken(call, refusal);
+    }
   } catch (error) {
     const after =
       view && EntityError.is(error) && error.reason === 'halted' && (await viewOf(call));
-    const outcome = after && haltedAgain(view, after);
-    if (outcome) return outcome;
+    if (after && after.halted !== null) return haltedAgain(view, after);
     throw error;
   }
-  return overtaken(call, failed ? 'The job is no longer failed.' : 'The entity is not halted now.');
+  const after = await settledView(call);
+  if (after && after.halted !== null) return haltedAgain(view ?? after, after);
+  return after && view && hasFailedAgain(view, after) ? { remark: FAILED_AGAIN } : {};
+}
+
+/**
+ * Reads the entity when its steps have ended, or after a second. `retry` resolves before a step is
+ * called, so it cannot report a step that fails again at once.
+ */
+async function settledView(call: Call) {
+  const { clock } = call.world;
+  const until = clock.now() + SETTLE_MS;
+  for (;;) {
+    const view = await viewOf(call);
+    const work = view?.halted === null ? view.invocations.flatMap(({ work = [] }) => work) : [];
+    if (work.every(({ status }) => status === 'paused') || clock.now() >= until) return view;
+    await pause(clock, SETTLE_MS / 10);
+  }
 }
 
 /** Ends the backoff of the entity's steps. */

@@ -66,24 +66,37 @@ export function Page({ place, view }: { place: Place; view: unknown }) {
   }
 }
 
+/** A cluster may have no instance of these charts, although nothing is wrong. */
+const UNUSED: Readonly<Record<string, readonly [title: string, reason: string]>> = {
+  'node:peer': [
+    'No peers',
+    'A peer is a link to another node, and this cluster has only one node.',
+  ],
+  'node:seed': ['No seeds', 'No node is using an address from the option seeds.'],
+};
+
 function MissingPage({ place, view }: { place: Place; view: Missing }) {
   const { machine = '', key, node } = place;
   const isOne = isInstance(place);
   const why = kindOf(machine)
     ? 'It was never created, it was deleted, or no node serves its kind.'
     : 'It has ended, or it never ran.';
+  const [title, reason] = isOne
+    ? ['Not found', why]
+    : (UNUSED[machine] ?? ['Not found', 'No node runs this machine now.']);
+  const cluster = machine in UNUSED && <a href={href({ view: 'cluster' })}>Cluster</a>;
   return (
     <>
       <Heading
         title={key ?? node ?? titleOf(machine)}
-        above={isOne && <a href={href({ machine })}>{titleOf(machine)}</a>}
+        above={isOne ? <a href={href({ machine })}>{titleOf(machine)}</a> : cluster}
       />
       {view.unserved ? (
         <UnservedTile {...view.unserved} />
       ) : (
         <div class="card">
-          <Empty icon="search" title="Not found">
-            {isOne ? why : 'No node runs this machine now.'}
+          <Empty icon="search" title={title}>
+            {reason}
           </Empty>
         </div>
       )}

@@ -9,6 +9,8 @@ export interface Batch {
   readonly queued?: readonly string[];
   /** How many of `keys` are entities that have not finished. Missing for dead letters. */
   readonly unfinished?: number;
+  /** Set if a halted entity in a sample of the batch has kept the output of a step. */
+  readonly hasOutputs?: true;
   readonly next: string | null;
 }
 

@@ -66,6 +66,11 @@ export function isFailed({ machine, state, status = 'done' }: Place): boolean {
   return state === failedIn(machine).state && status === 'done' && kindOf(machine) !== undefined;
 }
 
+/** The status that a list selects. Unless it selects failed jobs, `cause` implies `halted`. */
+export function statusIn(place: Place): string | undefined {
+  return place.cause === undefined || isFailed(place) ? place.status : 'halted';
+}
+
 /**
  * The first page of a list with changed filters. `cause` is dropped when the list stops selecting
  * failed jobs, since it was chosen for their errors.
@@ -103,9 +108,12 @@ export function queryOf(place: Place): URLSearchParams {
   return new URLSearchParams(parts.filter(([, value]) => value !== ''));
 }
 
+/** Drops a `field` without a `value` and the reverse, because neither is a filter by itself. */
 export function placeInQuery(query: URLSearchParams): Place {
+  const hasPair = query.get('field') && query.get('value');
+  const parts = PARTS.filter((part) => hasPair || (part !== 'field' && part !== 'value'));
   return Object.fromEntries(
-    PARTS.flatMap((part) => (query.get(part) ? [[part, query.get(part)]] : [])),
+    parts.flatMap((part) => (query.get(part) ? [[part, query.get(part)]] : [])),
   );
 }
 

@@ -26,7 +26,11 @@ const MAX_CACHED = 2_000;
  */
 const OBSTACLES_MS = 15_000;
 
-type ReadView = AwaitedView & { readonly parent?: string | undefined };
+type ReadView = AwaitedView & {
+  readonly parent?: string | undefined;
+  /** Whether a halt has kept the output of a step. */
+  readonly hasOutputs: boolean;
+};
 
 export class Blockers {
   readonly #world: World;
@@ -58,6 +62,19 @@ export class Blockers {
     return view && firstBlocker(user, await this.follow(`${kind}/${key}`, view));
   }
 
+  /** Whether the parent of the entity `id` waits for it. If it cannot be read, it is assumed to. */
+  async isAwaitedByParent(id: string, { parent, status }: Pick<ReadView, 'parent' | 'status'>) {
+    if (!parent || status === 'done') return false;
+    const slash = parent.indexOf('/');
+    const view = await this.#read(parent.slice(0, slash), parent.slice(slash + 1)).catch(
+      () => null,
+    );
+    if (view === null || view === 'missing') return view === null;
+    return view.invocations.some(({ work = [] }) =>
+      work.some(({ entity, isUnawaited }) => entity === id && !isUnawaited),
+    );
+  }
+
   /** Null if the entity is missing, or cannot be read now. */
   async viewOf(kind: string, key: string): Promise<ReadView | null> {
     const view = await this.#read(kind, key).catch(() => 'missing' as const);
@@ -85,7 +102,8 @@ export class Blockers {
       if (!view) return 'missing';
       // The context and the history would make the cache large.
       const { status, state, since, halted, isUnreadable, invocations, parent } = view;
-      return { status, state, since, halted, isUnreadable, invocations, parent };
+      const hasOutputs = (view.keptOutputs ?? []).length > 0;
+      return { status, state, since, halted, isUnreadable, invocations, parent, hasOutputs };
     };
     const cached = this.#views.get(`${kind}/${key}`) ?? new CachedResult(clock, read, CACHE);
     this.#views.set(`${kind}/${key}`, cached);

@@ -13,6 +13,7 @@ import { isCancelPending, traceOf } from '../../inventory/job-trace.ts';
 import { logicName } from '../../inventory/labels.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { callsToConfirm, keptOutputText } from '../../operations/interventions.ts';
+import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
 import { shown } from '../../redaction/redaction.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
@@ -41,7 +42,10 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
   // An entity may have moved since the link was made.
   const node = isEntity ? null : NodeId.tryParse(place.node);
   const asked = { machine, key: place.key ?? '', ...(node && { node }) };
-  const view = await world.source.show(asked);
+  const view = await world.source.show(asked).catch((error: unknown) => {
+    if (!node || !(error instanceof NotKnownError)) throw error;
+    throw new Error(`The node ${node} does not answer.`);
+  });
   if (!view) return { isMissing: true };
   const chart = await chartOf(call, total);
   const [stored, timeline, followed, rerun] = await Promise.all([
@@ -51,10 +55,17 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     isEntity ? rerunOf(call, view) : undefined,
   ]);
   const { isFinished: _, ...row } = rowOf(call, chart, view);
+  const blocker = firstBlocker(user, followed);
+  const [halted, isAwaited] = await Promise.all([
+    blocker?.kind ? blockers.viewOf(blocker.kind, blocker.key) : null,
+    blockers.isAwaitedByParent(`${kind}/${view.key}`, view),
+  ]);
   return {
     ...row,
     ...waitsOf(chart, view),
-    blocker: firstBlocker(user, followed),
+    blocker,
+    ...(halted?.hasOutputs && { hasBlockerOutputs: true }),
+    ...(isAwaited && { isAwaited }),
     status: statusOf(view),
     chart: total.chart,
     oldVersion: view.oldVersion ?? null,
@@ -67,7 +78,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     ...(stored?.failure && { failure: shortened(stored.failure) }),
     ...(rerun && { rerun }),
     parent: view.parent ? linkTo(user, view.parent) : null,
-    work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
+    work: [...followed.map((each) => workOf(user, each, view.halted)), ...plainWorkOf(view)],
     callsToConfirm: callsToConfirm(view),
     keptOutputs: (view.keptOutputs ?? []).map((kept) => ({
       id: kept.id,
@@ -115,11 +126,16 @@ async function storedPartsOf(call: Call, view: FoundView) {
   };
 }
 
-function workOf(user: ConsoleUser, work: FollowedWork): Work {
+function workOf(user: ConsoleUser, work: FollowedWork, halt: string | null): Work {
   const { id, entity, status, attempt, lastError, retryAt } = work;
   const name = logicName(work.name, id);
   const key = work.key ?? work.idempotencyKey ?? null;
-  const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };
+  // This is the text of the reply that a deleted entity sends to those that wait for it.
+  const isAbandoned = entity !== null && halt?.includes(`${entity} was removed before it answered`);
+  const own = {
+    ...{ id, name, status, attempt, lastError, retryAt, idempotencyKey: key },
+    ...(isAbandoned && { isAbandoned }),
+  };
   if (entity === null) return { ...own, progress: work.progress };
   const link = linkTo(user, entity);
   const found = work.awaited && 'work' in work.awaited ? work.awaited : undefined;

@@ -2,6 +2,7 @@
 
 import type { InternalFilter } from '../../durable/query/filter.ts';
 import { shortened } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
 import { hasFinished } from '../../inventory/finished-states.ts';
@@ -13,7 +14,7 @@ import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
 import { titleOf } from '../problems/sentences.ts';
 import type { InstanceRow } from '../problems/source.ts';
-import { allowsAge, isFailed, kindOf, type Place } from '../protocol/place.ts';
+import { allowsAge, isFailed, kindOf, type Place, statusIn } from '../protocol/place.ts';
 import type { Row, RowPage } from '../protocol/views.ts';
 import { type Call, PATIENTLY, totalOf } from './call.ts';
 import { pathOf, pathsById, shortState } from './states.ts';
@@ -37,13 +38,14 @@ export async function listRows(
   limit: number,
 ): Promise<RowPage> {
   const { machine = '', state, cause, after } = place;
-  const status = cause === undefined || isFailed(place) ? place.status : 'halted';
+  const status = statusIn(place);
   const olderThanMs = Number(place.older ?? 0);
   const notBefore = place.since === undefined ? undefined : Number(place.since);
   const isForEntities = place.prefix ?? place.since ?? place.outdated;
   if (!(olderThanMs >= 0) || !Number.isSafeInteger(notBefore ?? 0))
     throw new Refusal('bad_request');
   if (isForEntities && kindOf(machine) === undefined) throw new Refusal('bad_request');
+  checkField(call, place);
   const sort = sortOf({ ...place, status });
   // Refuse to sort by a secret field, because the cursor would reveal its value.
   if (sort !== BY_AGE && sort !== BY_KEY && call.world.isSecret(sort)) {
@@ -67,6 +69,18 @@ export async function listRows(
     ...(sort !== BY_AGE && place.descending && { isDescending: true }),
     ...(scan && { scan: { count: scan.scanned, lacksField: scan.missingField !== undefined } }),
   };
+}
+
+/** @throws Refusal if the filter's field is neither an index nor a path in the context */
+function checkField(call: Call, { machine, field }: Place): void {
+  const { fields = [], total = null } = totalOf(call, machine) ?? {};
+  // The indexes of a kind are not known until its store has answered.
+  if (field === undefined || total === null) return;
+  if (isContextPath(field) || fields.includes(field)) return;
+  const known = fields.length > 0 ? ` The indexes are: ${fields.join(', ')}.` : '';
+  const advice = `To filter by a field of the context, enter ${preview(`context.${field}`)}.`;
+  const message = `This kind has no index ${preview(field)}. ${advice}${known}`;
+  throw Object.assign(new Refusal('bad_request'), { message });
 }
 
 /** Whether the request's parameters filter by a field of the context that has no index. */

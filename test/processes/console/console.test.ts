@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { type ConsoleUser, consoleHandler } from '../../../src/console/index.ts';
@@ -14,7 +14,13 @@ import { openMailRoom } from '../../console/mail-room.ts';
 import { openPhotoQueue } from '../../console/photo-queue.ts';
 import { FRAUD_ERROR, openTeaShop, type TeaShop } from '../../console/tea-shop.ts';
 import { describeBrowser, openBrowser } from '../../support/browser.ts';
-import { accessibilityFindings, isDrawn, textsOf } from '../../support/console-page.ts';
+import {
+  accessibilityFindings,
+  click,
+  confirm,
+  isDrawn,
+  textsOf,
+} from '../../support/console-page.ts';
 import { describeNginx, startNginx } from '../../support/nginx.ts';
 // @ts-expect-error: runs in the browser, without types.
 import { overlaps } from '../../support/page-checks.mjs';
@@ -76,11 +82,6 @@ describeBrowser('the console in a browser', () => {
     return page;
   }
 
-  const click = (page: Page, name: string) =>
-    page.getByRole('button', { name, exact: true }).first().click();
-  const confirm = (page: Page, name: string) =>
-    page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
-
   test('an operator who retries a halted job chooses whether to use the stored output of its step or to call the step again', async () => {
     let isFixed = false;
     const machine = sequence()
@@ -102,10 +103,10 @@ describeBrowser('the console in a browser', () => {
     await confirm(page, 'Close');
     isFixed = true;
     await retry('Use the kept output');
-    await page.getByText('quotes/a is running again').waitFor();
+    await page.getByText('quotes/a has resumed').waitFor();
     await page.goto(`${origin}/ops/entities/quotes/b`);
     await retry('Call the step again');
-    await page.getByText('quotes/b is running again').waitFor();
+    await page.getByText('quotes/b has resumed').waitFor();
     await page.goto(`${origin}/ops/entities/quotes?status=halted`);
     await click(page, 'Retry all');
     await page.getByLabel('Call the step again').check();
@@ -333,7 +334,7 @@ describeBrowser('the console in a browser', () => {
       await page.getByLabel(`Attempt ${attempt} of ann has had no effect`).check();
       await confirm(page, 'Call again');
     }
-    await page.getByText('payouts/p is running again.').waitFor();
+    await page.getByText('payouts/p has resumed.').waitFor();
     expect(calls).toEqual(['ann', 'bob', 'ann', 'ann']);
     await payouts.forget('p');
   });
@@ -384,7 +385,7 @@ describeBrowser('the console in a browser', () => {
   test('the filters of a list are part of the URL, so they survive a reload', async () => {
     const page = await open('/entities/orders');
     await page.getByLabel('Value of the field').fill(MARKUP);
-    await click(page, 'Filter');
+    await click(page, 'Apply');
     await page.getByRole('link', { name: /^payment › charging/ }).click();
     await page.reload();
     await expect.poll(() => page.locator('.rows .key').count()).toBe(1);

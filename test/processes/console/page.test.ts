@@ -190,6 +190,10 @@ describeBrowser('the console of `chartmesh console` in a browser', () => {
     frozen.freeze();
     await expect.poll(() => textsOf(page, '.problems strong')).toEqual(['c is silent']);
     await expect.poll(() => textsOf(page, '.matrix .warn')).toEqual(['silent', 'silent']);
+    await page.goto(`${address}machines/node:cluster?node=${frozen.id}`);
+    await expect
+      .poll(() => textsOf(page, '.empty p'))
+      .toEqual([`The node ${frozen.id} does not answer.`]);
     // Only the frozen node could have this actor.
     await page.goto(`${address}${PARCELS}?key=999`);
     await page.getByText('cannot determine whether 999 exists: no answer from c@').waitFor();

@@ -14,7 +14,6 @@ import {
   FailedRetryNote,
   ForgetFields,
   forgetOptions,
-  OutputFields,
   RerunNote,
   RetryFields,
   RunNowNote,
@@ -92,6 +91,7 @@ export function RetryAllDialog({ place, isRerun = false }: { place: Place; isRer
       place={halted}
       routes={['keys', 'retry-many']}
       options={retryOptions}
+      asksAboutOutputs
       afterwards="A retried entity may halt again. The overview shows those that do."
     >
       <Selection place={halted} />
@@ -100,7 +100,6 @@ export function RetryAllDialog({ place, isRerun = false }: { place: Place; isRer
         halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated:
         resolve or retry it on the page of its entity.
       </p>
-      <OutputFields areKept={false} />
       <RetryFields />
     </BulkDialog>
   );

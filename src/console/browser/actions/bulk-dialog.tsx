@@ -10,6 +10,7 @@ import type { Place } from '../../protocol/place.ts';
 import { get, post } from '../parts/requests.ts';
 import { messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
+import { OutputFields } from './fields.tsx';
 
 /**
  * The most keys that the browser holds for one action. The command line accepts ten times as many.
@@ -32,6 +33,8 @@ interface Props {
   isDestructive?: boolean;
   /** Says how many of the entities have not finished. */
   warnsOfUnfinished?: boolean;
+  /** Asks what to do with kept outputs, if the entities have any. */
+  asksAboutOutputs?: boolean;
   /** Shown with the result, if an action that is done can still fail later. */
   afterwards?: string | false;
   options?(fields: (name: string) => string): object;
@@ -83,10 +86,13 @@ export function BulkDialog(props: Props) {
       submit={submit}
     >
       {result ? <Progress result={result} total={total} /> : props.children}
+      {props.asksAboutOutputs && !result && batches.some(({ hasOutputs }) => hasOutputs) && (
+        <OutputFields isForMany />
+      )}
       {props.warnsOfUnfinished && isCounted && !result && total > 0 && (
         <p class={unfinished > 0 ? 'callout alarm' : 'soft'}>
           {unfinished > 0
-            ? `${number(unfinished)} of them ${plural(unfinished, 'is', 'are')} unfinished, and will never finish.`
+            ? `${number(unfinished)} of them ${plural(unfinished, 'is', 'are')} unfinished, and will never finish. A parent that waits for such an entity halts, unless it handles the error.`
             : 'All of them have finished.'}
         </p>
       )}

@@ -1,7 +1,8 @@
 /** The dialogs of the actions on one entity. */
 import { useState } from 'preact/hooks';
 import type { Outcome } from '../../protocol/actions.ts';
-import type { InstanceView, Work } from '../../protocol/views.ts';
+import type { InstanceView, Link, Work } from '../../protocol/views.ts';
+import { EntityLink } from '../parts/elements.tsx';
 import { entityAt } from '../parts/navigation.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
 import { post } from '../parts/requests.ts';
@@ -38,20 +39,17 @@ export const labelOf = ({ name, id }: Work): string => (id === name ? name : `${
 
 async function retry(entity: Entity, body: object) {
   const outcome = await post<Outcome>('retry', entityAt(entity.kind, entity.key), body);
-  // A remark means that the entity has halted again. Throwing it keeps the dialog open with that
-  // message.
+  // A remark means that the entity has halted or failed again. Throwing it keeps the dialog open
+  // with that message.
   if (outcome.remark !== undefined) throw new Error(outcome.remark);
-  return reported(outcome, `${idOf(entity)} is running again.`);
+  return reported(outcome, `${idOf(entity)} has resumed.`);
 }
 
 interface RetryProps {
   entity: Entity;
   error: string;
-  /**
-   * Whether the halt has kept outputs of steps. Undefined if that is not known, as for an entity
-   * that blocks the one being shown.
-   */
-  hasOutputs: boolean | undefined;
+  /** Whether the halt has kept outputs of steps. */
+  hasOutputs: boolean;
 }
 
 export function RetryDialog({ entity, error, hasOutputs }: RetryProps) {
@@ -67,7 +65,7 @@ export function RetryDialog({ entity, error, hasOutputs }: RetryProps) {
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
         it halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated.
       </p>
-      {hasOutputs !== false && <OutputFields areKept={hasOutputs === true} />}
+      {hasOutputs && <OutputFields />}
       <RetryFields />
     </Dialog>
   );
@@ -138,7 +136,7 @@ export function RepeatDialog({ entity, error, calls, work, hasOutputs }: RepeatP
           call but those below.
         </p>
       )}
-      {hasOutputs && <OutputFields areKept />}
+      {hasOutputs && <OutputFields />}
       {calls.map(({ id, key, attempt }) => (
         <label key={id} class="choice">
           <input type="checkbox" required />
@@ -266,7 +264,8 @@ export function SendDialog({ entity, types, isHalted }: SendProps) {
   );
 }
 
-export function ForgetDialog({ entity }: { entity: Entity }) {
+/** `waiting` is the parent, if it waits for this entity. */
+export function ForgetDialog({ entity, waiting }: { entity: Entity; waiting: Link | null }) {
   const report = `${idOf(entity)} is deleted.`;
   return (
     <Dialog
@@ -279,6 +278,13 @@ export function ForgetDialog({ entity }: { entity: Entity }) {
         The entity is deleted permanently, with its state, history and dead letters. Its unfinished
         child entities are cancelled, but a halted one only once it is retried.
       </p>
+      {waiting && (
+        <p class="callout alarm">
+          Its parent <EntityLink link={waiting} /> waits for it. The parent will get an error, and
+          halts unless it handles that with <code>onError</code>. To let the parent continue, retry
+          or finish this entity instead.
+        </p>
+      )}
       <ForgetFields />
     </Dialog>
   );

@@ -32,14 +32,14 @@ const NO_CHOICE = [
   'The step is not called again. If the output is from another version of the machine, the retry is refused.',
 ] as const;
 
-/** `areKept` is false if the page does not know whether any output is kept. */
-export function OutputFields({ areKept }: { areKept: boolean }) {
+/** In an action on many entities, only some may have an output, so the default is preselected. */
+export function OutputFields({ isForMany = false }) {
   return (
     <Choices
       name="outputs"
-      legend={`${areKept ? 'A' : 'If a'} step has succeeded, and its output is kept`}
+      legend={`${isForMany ? 'If a' : 'A'} step has succeeded, and its output is kept`}
       choices={[...OUTPUT_CHOICES, NO_CHOICE]}
-      preselected={areKept ? undefined : 'try'}
+      preselected={isForMany ? 'try' : undefined}
     />
   );
 }

@@ -6,6 +6,8 @@ import { RequestError, request } from './requests.ts';
 import { messageOf } from './words.ts';
 
 const POLL_MS = 1_000;
+/** While a poll has taken longer than this, the view is shown as out of date. */
+const LATE_MS = 5_000;
 /**
  * A poll that takes longer than this is assumed to have a dead connection. A frozen node can delay
  * one by several seconds.
@@ -17,6 +19,8 @@ export interface Polled {
   /** The request that `view` belongs to. */
   readonly path?: string;
   readonly view?: unknown;
+  /** Whether the current poll is overdue. */
+  readonly isLate?: boolean;
   /** Why the last poll, for the request `path`, has failed. */
   readonly failure?: { readonly path: string; readonly text: string; readonly status: number };
 }
@@ -50,8 +54,11 @@ export function useLive(path: string): Polled {
       for (let isFirst = true; isOpen; isFirst = false) {
         // A background tab does not poll, so that it puts no load on the cluster.
         if (isFirst || !document.hidden) {
-          const update = await poll();
-          if (isOpen) setPolled(update);
+          const answer = poll();
+          const isLate = !(await Promise.race([answer, sleep(LATE_MS)]));
+          if (isOpen && isLate) setPolled((known) => ({ ...known, isLate }));
+          const update = await answer;
+          if (isOpen) setPolled((known) => ({ ...update(known), isLate: false }));
         }
         await sleep(POLL_MS);
       }

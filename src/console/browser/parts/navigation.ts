@@ -12,9 +12,21 @@ export const entityAt = (kind: string, key: string): Place => ({ machine: `entit
 
 export function go(target: Place | string, { replaces = false } = {}): void {
   const address = typeof target === 'string' ? target : href(target);
+  saveScroll();
   history[replaces ? 'replaceState' : 'pushState'](null, '', address);
   dispatchEvent(new PopStateEvent('popstate'));
 }
+
+/**
+ * Stores the scroll position in the current entry of the history. The browser would restore it
+ * before the view's data has arrived, when the page is still too short.
+ */
+function saveScroll(): void {
+  history.replaceState({ scrollY }, '');
+}
+
+/** Undefined unless the user has returned to the current entry of the history. */
+export const savedScroll = (): number | undefined => history.state?.scrollY;
 
 function currentPlace(): Place {
   return placeAt(location.pathname.slice(BASE.length), new URLSearchParams(location.search)) ?? {};
@@ -32,9 +44,12 @@ export function usePlace(): Place {
   const [place, setPlace] = useState(currentPlace);
   useEffect(() => {
     const update = () => setPlace(currentPlace());
+    history.scrollRestoration = 'manual';
+    addEventListener('scrollend', saveScroll);
     addEventListener('popstate', update);
     addEventListener('click', followLink);
     return () => {
+      removeEventListener('scrollend', saveScroll);
       removeEventListener('popstate', update);
       removeEventListener('click', followLink);
     };

@@ -3,13 +3,16 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { durationText } from '../../../support/durations.ts';
 import { kindOf } from '../../protocol/place.ts';
-import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
+import type { InstanceView, Revealed, Status, Work } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import {
   CancelDialog,
   type Entity,
   ForgetDialog,
+  idOf,
+  labelOf,
   RepeatDialog,
+  ResolveDialog,
   RetryDialog,
   RetryFailedDialog,
   SendDialog,
@@ -139,7 +142,11 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
           Repair
         </ActionButton>
       )}
-      <ActionButton right="forget" look="danger" dialog={<ForgetDialog entity={entity} />}>
+      <ActionButton
+        right="forget"
+        look="danger"
+        dialog={<ForgetDialog entity={entity} waiting={view.isAwaited ? view.parent : null} />}
+      >
         Delete
       </ActionButton>
     </>
@@ -179,6 +186,8 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
   const { halted, blocker, status } = view;
   const cause = halted === null ? blocker : entity && { ...entity, error: halted };
   if (!cause) return null;
+  const abandoned = view.work.find(({ isAbandoned }) => isAbandoned);
+  if (entity && abandoned) return <Abandoned entity={entity} work={abandoned} />;
   if (cause.kind === null) {
     return <Remark>Waiting for a halted entity that you may not see.</Remark>;
   }
@@ -221,7 +230,7 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
               <RetryDialog
                 entity={cause}
                 error={cause.error}
-                hasOutputs={halted === null ? undefined : view.keptOutputs.length > 0}
+                hasOutputs={view.hasBlockerOutputs ?? view.keptOutputs.length > 0}
               />
             )
           }
@@ -229,6 +238,28 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
           Retry
         </ActionButton>
       )}
+    </div>
+  );
+}
+
+/** Offers no retry, because the entity would get the same reply, and halt again. */
+function Abandoned({ entity, work }: { entity: Entity; work: Work }) {
+  const link = work.awaited?.link;
+  return (
+    <div class="verdict alarm">
+      <Icon name="alert" />
+      <p>
+        Halted, because <bdi>{link?.kind ? idOf(link) : 'another entity'}</bdi> was deleted while
+        this entity waited for it. A retry would halt again. To continue, resolve {labelOf(work)}{' '}
+        with the outcome that it should have had.
+      </p>
+      <ActionButton
+        right="resolve"
+        look="primary"
+        dialog={<ResolveDialog entity={entity} work={work} />}
+      >
+        Resolve
+      </ActionButton>
     </div>
   );
 }

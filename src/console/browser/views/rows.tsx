@@ -14,7 +14,7 @@ export function placeOfRow({ machine, key, node }: Row) {
 export function Rows({ rows }: { rows: readonly Row[] }) {
   const hasNodes = rows.some(({ machine }) => /^(actor|keyed):/.test(machine));
   return (
-    <table class="rows">
+    <table class="rows" tabIndex={-1}>
       <thead>
         <tr>
           <th>Key</th>

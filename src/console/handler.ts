@@ -177,7 +177,7 @@ export class ConsoleServer {
     query: URLSearchParams,
     user: ConsoleUser,
   ): Promise<Response> {
-    const { world } = this.#shared;
+    const { world, blockers } = this.#shared;
     // The value `none` means that the user has typed the address, so no other site is involved.
     const site = request.headers.get('sec-fetch-site') ?? 'none';
     if (site !== 'none' && site !== 'same-origin') throw new Refusal('cross_origin');
@@ -189,7 +189,7 @@ export class ConsoleServer {
       const call = { ...this.#shared, user, place, query, scene: await world.sceneFor(user) };
       if (route.isView) return jsonIfChanged(await this.#live(route, call), request);
       const result = await route.run(call, use.body);
-      if (route.method === 'POST') world.expire();
+      if (route.method === 'POST') for (const cache of [world, blockers]) cache.expire();
       if (route.right !== null) this.#log.succeeded(use, result);
       return json(result);
     } catch (error) {

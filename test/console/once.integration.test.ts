@@ -65,14 +65,14 @@ test("the console's resolve names the `atMostOnce` step that remains unresolved,
 test('a retry that ends in another halt says whether it has called a step', () => {
   const viewOf = (attempts: Record<string, number>) => {
     const work = Object.entries(attempts).map(([id, attempt]) => ({ id, key: id, attempt }));
-    return { atMostOnceSteps: ['ann'], invocations: [{ work }] } as never;
+    return { halted: 'no response', atMostOnceSteps: ['ann'], invocations: [{ work }] } as never;
   };
   const before = viewOf({ ann: 1, bob: 1 });
   expect(haltedAgain(before, before)?.noEffect).toMatch(/^No step was called/);
   expect(haltedAgain(before, viewOf({ ann: 2, bob: 1 }))?.remark).toMatch(
     /^The entity has called the step "ann", and halted again/,
   );
-  expect(haltedAgain(before, { ...viewOf({ ann: 1 }), halted: 'no response' })).toEqual({
+  expect(haltedAgain(before, viewOf({ ann: 1 }))).toEqual({
     remark: 'The entity has halted again: no response',
   });
 });

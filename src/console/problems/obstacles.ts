@@ -1,76 +1,157 @@
 /**
- * Finds the states that contain halted entities, and the states in which other entities wait for
- * those.
+ * Finds the states that contain halted entities, and the entities that wait for those. No store
+ * records that an entity is blocked, so the search starts at the halted ones, and follows whatever
+ * waits for them.
  */
-import { type AwaitedView, blockersIn, type FollowedWork } from '../../inventory/awaited.ts';
-import type { Obstacle } from '../protocol/views.ts';
+import type { OpenWork } from '../../durable/executor/shown-work.ts';
+import type { AwaitedView } from '../../inventory/awaited.ts';
+import { idsByPath } from '../../inventory/state-values.ts';
+import type { Handle } from '../../operations/handles.ts';
+import { kindOf } from '../protocol/place.ts';
 import { type MachineTotal, PAGE, type Source } from './source.ts';
 
-/**
- * The store cannot count blocked entities, so they are found by reading the ancestors of halted
- * ones: this many for each kind.
- */
-const MAX_FOLLOWED = 10;
-const MAX_ANCESTORS = 4;
+/** A search lists this many halted entities of each kind, and reads this many waiting ones. */
+const MAX_ENTITIES = 1_000;
+/** As deep as the view of an entity follows what it waits for. */
+const MAX_LEVELS = 5;
+/** How many states are searched for entities that have sent a request with `askEntity`. */
+const MAX_ASKING_STATES = 20;
+const AT_ONCE = 25;
 
-export interface FoundObstacle {
+/** A state with a halted or a blocked entity. */
+export interface Occupied {
   readonly machine: string;
   /** The paths of the active leaf states, joined by commas. */
   readonly state: string;
-  /** The id of the state that waits for the halted entity, if its node has said so. */
-  readonly within?: string | undefined;
-  readonly obstacle: Obstacle;
+  /** The ids of the states that wait for a halted entity, if the node has said so. */
+  readonly within?: readonly (string | undefined)[];
 }
 
-interface Entities {
-  /** Null if the entity is missing, or cannot be read now. */
-  viewOf(
+export interface Obstacles {
+  readonly halted: readonly Occupied[];
+  readonly blocked: readonly (Occupied & { readonly key: string })[];
+  /** True if the search has ended at a limit, or if one of its reads has failed. */
+  readonly isPartial: boolean;
+  /** How many entities were read. Ten items of a list count as one. */
+  readonly cost: number;
+}
+
+export const NO_OBSTACLES: Obstacles = { halted: [], blocked: [], isPartial: false, cost: 0 };
+
+interface Readers {
+  readonly source: Pick<Source, 'chart' | 'list'>;
+  handleOf(kind: string): Promise<Handle>;
+  read(
     kind: string,
     key: string,
-  ): Promise<(AwaitedView & { readonly parent?: string | undefined }) | null>;
-  follow(id: string, view: AwaitedView): Promise<readonly FollowedWork[]>;
+  ): Promise<(AwaitedView & { readonly parent?: string | undefined }) | 'missing'>;
 }
 
-/** Never rejects: a read that fails leaves its states unmarked. */
-export async function findObstacles(
-  source: Pick<Source, 'list'>,
-  entities: Entities,
-  halted: readonly Pick<MachineTotal, 'machine'>[],
-): Promise<readonly FoundObstacle[]> {
-  const found = halted.map(async ({ machine }): Promise<readonly FoundObstacle[]> => {
-    const page = await source.list({ machine, isHalted: true, limit: PAGE }).catch(() => null);
-    const rows = page?.rows ?? [];
-    const kind = machine.slice('entity:'.length);
-    const above = rows.slice(0, MAX_FOLLOWED).map(({ key }) => blockedAbove(entities, kind, key));
-    return [
-      ...rows.map(({ state }): FoundObstacle => ({ machine, state, obstacle: 'halted' })),
-      ...(await Promise.all(above)).flat(),
-    ];
-  });
-  return (await Promise.all(found)).flat();
+/** Never rejects. */
+export function findObstacles(
+  readers: Readers,
+  machines: readonly MachineTotal[],
+): Promise<Obstacles> {
+  return new Search(readers).run(machines.filter(({ machine }) => kindOf(machine)));
 }
 
-/** The ancestors that still wait for a halted entity. */
-async function blockedAbove(entities: Entities, kind: string, key: string) {
-  const found: FoundObstacle[] = [];
-  let view = await entities.viewOf(kind, key);
-  for (let level = 0; view?.parent && level < MAX_ANCESTORS; level += 1) {
-    const id: string = view.parent;
-    const parentKind = id.slice(0, id.indexOf('/'));
-    view = await entities.viewOf(parentKind, id.slice(parentKind.length + 1));
-    if (view === null) break;
-    const work = await entities.follow(id, view);
-    const awaited = work.flatMap((each) => (blockersIn([each]).length > 0 ? [each.entity] : []));
-    if (awaited.length === 0) break;
-    for (const { work: own = [], invokedBy: within } of view.invocations) {
-      if (!own.some(({ entity }) => awaited.includes(entity))) continue;
-      found.push({
-        machine: `entity:${parentKind}`,
-        state: view.state,
-        within,
-        obstacle: 'blocked',
-      });
-    }
+class Search {
+  readonly #readers: Readers;
+  /** The halted and the blocked entities that have been found, each with its parent. */
+  readonly #stopped = new Map<string, string | undefined>();
+  readonly #blocked: Obstacles['blocked'][number][] = [];
+  #reads = 0;
+  #listed = 0;
+  #isPartial = false;
+
+  constructor(readers: Readers) {
+    this.#readers = readers;
   }
-  return found;
+
+  async run(kinds: readonly MachineTotal[]): Promise<Obstacles> {
+    const listings = kinds.filter(({ halted }) => halted > 0).map((kind) => this.#halted(kind));
+    const [requests, halted] = await Promise.all([this.#requests(kinds), Promise.all(listings)]);
+    for (let [level, known] = [0, 0]; level < MAX_LEVELS; level += 1) {
+      const latest = new Map([...this.#stopped].slice(known));
+      known = this.#stopped.size;
+      const askers = requests.flatMap(({ from, to }) => (latest.has(to) ? from : []));
+      const waiting = [...new Set([...latest.values(), ...askers])].flatMap((id) =>
+        id === undefined || this.#stopped.has(id) ? [] : id,
+      );
+      while (waiting.length > 0 && this.#reads < MAX_ENTITIES) {
+        await Promise.all(waiting.splice(0, AT_ONCE).map((id) => this.#check(id)));
+      }
+      this.#isPartial ||= waiting.length > 0;
+    }
+    const cost = this.#reads + this.#listed / 10;
+    return { halted: halted.flat(), blocked: this.#blocked, isPartial: this.#isPartial, cost };
+  }
+
+  /** Notes the halted entities of a kind, and returns the states of the oldest ones. */
+  async #halted({ machine, halted }: MachineTotal): Promise<readonly Occupied[]> {
+    const [items, oldest] = await Promise.all([
+      this.#list(machine, { status: 'halted', limit: MAX_ENTITIES }),
+      this.#readers.source.list({ machine, isHalted: true, limit: PAGE }).catch(() => null),
+    ]);
+    this.#isPartial ||= halted > MAX_ENTITIES;
+    for (const { id, parent } of items) this.#stopped.set(id, parent);
+    return (oldest?.rows ?? []).map(({ state }) => ({ machine, state }));
+  }
+
+  /**
+   * Lists the open requests of `askEntity`, since their receivers do not know who waits for them.
+   * Only a state that invokes something can have one.
+   */
+  async #requests(kinds: readonly MachineTotal[]) {
+    const invoking = kinds.map(async (total) => {
+      const chart = await this.#readers.source.chart(total).catch(() => undefined);
+      const paths = new Map([...(chart ? idsByPath(chart) : [])].map(([path, id]) => [id, path]));
+      return (chart?.states ?? []).flatMap(({ id, parent, invokes }) => {
+        const count = (parent === null ? total.total : total.states[id]?.count) ?? 0;
+        const path = parent === null ? undefined : paths.get(id);
+        return invokes.length > 0 && count > 0 ? { machine: total.machine, path, count } : [];
+      });
+    });
+    const lists = (await Promise.all(invoking))
+      .flat()
+      .sort((a, b) => a.count - b.count)
+      .slice(0, MAX_ASKING_STATES)
+      .map(({ machine, path }) => this.#list(machine, { status: 'active', in: path, limit: PAGE }));
+    const items = (await Promise.all(lists)).flat();
+    return items.flatMap(({ id, asked }) => asked.map((to) => ({ from: id, to })));
+  }
+
+  async #list(machine: string, filter: object) {
+    const kind = kindOf(machine) ?? '';
+    const items = await this.#readers
+      .handleOf(kind)
+      .then((handle) => handle.list(filter, { timeoutMs: 10_000 }))
+      .catch(() => this.#failed([]));
+    this.#listed += items.length;
+    return items.map((item) => {
+      const { parent, questions = [] } = item as Pick<OpenWork, 'questions'> & { parent?: string };
+      return { id: `${kind}/${item.key}`, parent, asked: questions.map(({ entity }) => entity) };
+    });
+  }
+
+  /** Notes the entity `id` as blocked, if it waits for a halted or a blocked one. */
+  async #check(id: string): Promise<void> {
+    const [kind, key] = [id.slice(0, id.indexOf('/')), id.slice(id.indexOf('/') + 1)];
+    this.#reads += 1;
+    const view = await this.#readers.read(kind, key).catch(() => this.#failed('missing' as const));
+    if (view === 'missing' || view.halted !== null) return;
+    const within = view.invocations
+      .filter(({ work = [] }) =>
+        work.some(({ entity, isUnawaited }) => !isUnawaited && this.#stopped.has(entity ?? '')),
+      )
+      .map(({ invokedBy }) => invokedBy);
+    if (within.length === 0) return;
+    this.#stopped.set(id, view.parent);
+    this.#blocked.push({ machine: `entity:${kind}`, key, state: view.state, within });
+  }
+
+  #failed<T>(fallback: T): T {
+    this.#isPartial = true;
+    return fallback;
+  }
 }

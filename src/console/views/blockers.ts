@@ -8,8 +8,10 @@ import {
   followAwaited,
 } from '../../inventory/awaited.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
-import { type FoundObstacle, findObstacles } from '../problems/obstacles.ts';
+import { findObstacles, NO_OBSTACLES, type Obstacles } from '../problems/obstacles.ts';
+import type { FoundView } from '../problems/source.ts';
 import type { Blocker } from '../protocol/views.ts';
+import { LastKnown } from './last-known.ts';
 import type { Scene, World } from './world.ts';
 
 /**
@@ -21,26 +23,29 @@ const MAX_READS = 20;
 const CACHE = { leastMs: 1_900, mostMs: 1_900 };
 const MAX_CACHED = 2_000;
 /**
- * How long the states with halted or blocked entities are cached. Finding them reads a page of each
- * kind's halted entities, and dozens of records.
+ * How long the result of the search for blocked entities is kept. A search that has read more
+ * entities is repeated less often, even if the numbers of halted entities keep changing.
  */
-const OBSTACLES_MS = 15_000;
+const KEEP = { leastMs: 15_000, msPerRead: 60, msPerReadIfChanged: 20 };
 
-type ReadView = AwaitedView & {
-  readonly parent?: string | undefined;
-  /** Whether a halt has kept the output of a step. */
-  readonly hasOutputs: boolean;
-};
+type ReadView = AwaitedView &
+  Pick<FoundView, 'parent' | 'states'> & {
+    /** Whether a halt has kept the output of a step. */
+    readonly hasOutputs: boolean;
+  };
 
 export class Blockers {
   readonly #world: World;
   readonly #views = new LRUCache<string, CachedResult<ReadView | 'missing'>>({
     max: MAX_CACHED,
   });
-  #obstacles: { counts: string; found: CachedResult<readonly FoundObstacle[]> } | undefined;
+  readonly #obstacles: LastKnown<Obstacles>;
+  /** The numbers of halted entities at the start of the last search. */
+  #searchedAt = '';
 
   constructor(world: World) {
     this.#world = world;
+    this.#obstacles = new LastKnown(world.clock);
   }
 
   /** The work of the entity `id`, with what it waits for, also in kinds that a user may not see. */
@@ -81,18 +86,32 @@ export class Blockers {
     return view === 'missing' ? null : view;
   }
 
-  /**
-   * Finds the states with halted or blocked entities. The result is shared by all users, and
-   * discarded when the numbers of halted entities change.
-   */
-  obstacles(halted: Scene['halted']): Promise<readonly FoundObstacle[]> {
+  /** Finds the halted and the blocked entities. The result is shared by all users. */
+  async obstacles(halted: Scene['halted']): Promise<Obstacles> {
+    if (halted.length === 0) return NO_OBSTACLES;
+    const world = this.#world;
     const counts = halted.map((each) => `${each.machine} ${each.halted}`).join();
-    if (this.#obstacles?.counts !== counts) {
-      const find = () => findObstacles(this.#world.source, this, halted);
-      const found = new CachedResult(this.#world.clock, find, { leastMs: OBSTACLES_MS });
-      this.#obstacles = { counts, found };
-    }
-    return this.#obstacles.found.get();
+    const search = async () => {
+      this.#searchedAt = counts;
+      const readers = {
+        source: world.source,
+        handleOf: (kind: string) => world.handleOf(kind),
+        read: (kind: string, key: string) => this.#read(kind, key),
+      };
+      return findObstacles(readers, await world.machines());
+    };
+    const known = await this.#obstacles.get(search, ({ cost }) =>
+      this.#searchedAt === counts
+        ? Math.max(KEEP.leastMs, cost * KEEP.msPerRead)
+        : cost * KEEP.msPerReadIfChanged,
+    );
+    return known?.value ?? { ...NO_OBSTACLES, isPartial: true };
+  }
+
+  /** Discards what has been read, so that a user soon sees the effect of their action. */
+  expire(): void {
+    this.#searchedAt = '';
+    this.#views.clear();
   }
 
   #read(kind: string, key: string): Promise<ReadView | 'missing'> {
@@ -101,9 +120,10 @@ export class Blockers {
       const view = await source.show({ machine: `entity:${kind}`, key });
       if (!view) return 'missing';
       // The context and the history would make the cache large.
-      const { status, state, since, halted, isUnreadable, invocations, parent } = view;
+      const { status, state, since, halted, isUnreadable, invocations, parent, states } = view;
       const hasOutputs = (view.keptOutputs ?? []).length > 0;
-      return { status, state, since, halted, isUnreadable, invocations, parent, hasOutputs };
+      const position = { status, state, states, since };
+      return { ...position, halted, isUnreadable, invocations, parent, hasOutputs };
     };
     const cached = this.#views.get(`${kind}/${key}`) ?? new CachedResult(clock, read, CACHE);
     this.#views.set(`${kind}/${key}`, cached);

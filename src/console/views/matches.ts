@@ -5,6 +5,7 @@ import type { MachineTotal } from '../problems/source.ts';
 import { kindOf, queryOf } from '../protocol/place.ts';
 import type { Matches, RowPage } from '../protocol/views.ts';
 import { type Call, PATIENTLY } from './call.ts';
+import { obstaclesIn } from './obstacles.ts';
 import { indexFilterOf } from './rows.ts';
 
 /**
@@ -22,12 +23,18 @@ export async function matchesOf(
   page: RowPage,
 ): Promise<Matches | null> {
   const { world, place } = call;
-  if (!place.after && page.next === null) return { count: page.rows.length, isAtLeast: false };
+  if (!place.after && page.next === null)
+    return { count: page.rows.length, isAtLeast: page.isPartial ?? false };
   const { machine, sort: _sort, descending: _descending, after: _after, ...filters } = place;
   // The store cannot count these lists: a custom sort omits entities without a value, and causes
   // and scans are applied outside the store.
   if (!page.sort.startsWith('@') || filters.cause || page.scan) return null;
   const names = Object.keys(filters).join();
+  if (filters.status === 'blocked') {
+    const { blocked, isPartial: isAtLeast } = await obstaclesIn(call);
+    const { length: count } = blocked.filter((each) => each.machine === machine);
+    return names === 'status' ? { count, isAtLeast } : null;
+  }
   const age = total.countedAt !== undefined && { countedAt: total.countedAt };
   if (total.total !== null && names === '') {
     return { count: total.total, isAtLeast: hasCap(total), ...age };

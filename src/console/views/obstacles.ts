@@ -1,32 +1,33 @@
 /** Marks the states that have halted or blocked entities, so that they do not look healthy. */
 import { silentIn } from '../../operations/inventory/totals.ts';
-import type { FoundObstacle } from '../problems/obstacles.ts';
+import { NO_OBSTACLES, type Obstacles, type Occupied } from '../problems/obstacles.ts';
 import type { MachineSummary, StateTotal } from '../protocol/views.ts';
 import type { Call } from './call.ts';
 
-export async function obstaclesIn({ scene, blockers }: Call): Promise<readonly FoundObstacle[]> {
-  // Skip the search while a node does not answer, because each level of parents would delay the
-  // poll by one timeout.
-  return silentIn(scene.counts.nodes).length > 0 ? [] : blockers.obstacles(scene.halted);
+export async function obstaclesIn({ scene, blockers }: Call): Promise<Obstacles> {
+  // Skip the search while a node does not answer, because each read would wait for its timeout.
+  if (silentIn(scene.counts.nodes).length > 0) return { ...NO_OBSTACLES, isPartial: true };
+  return blockers.obstacles(scene.halted);
 }
 
 /** A parallel region is not marked if it has finished, or waits for something else. */
-export function withObstacles(
-  summary: MachineSummary,
-  found: readonly FoundObstacle[],
-): MachineSummary {
-  const own = found.filter(({ machine }) => machine === summary.machine);
-  const isIn = ({ path }: StateTotal, { state, within }: FoundObstacle) => {
-    const outer = summary.states.find(({ id }) => id === within);
-    return state.split(', ').includes(path) && (!outer || `${path}.`.startsWith(`${outer.path}.`));
+export function withObstacles(summary: MachineSummary, found: Obstacles): MachineSummary {
+  const isOwn = ({ machine }: Occupied) => machine === summary.machine;
+  const [halted, blocked] = [found.halted.filter(isOwn), found.blocked.filter(isOwn)];
+  const isInside = (path: string, id: string | undefined) => {
+    const outer = summary.states.find((each) => each.id === id);
+    return !outer || `${path}.`.startsWith(`${outer.path}.`);
   };
-  const states = summary.states.map((each) => {
+  const states = summary.states.map((each): StateTotal => {
     // A final state is marked only if it is the entity's whole state. An entity can halt after its
     // last transition, and would otherwise be marked nowhere.
-    const mayWait = ({ state }: FoundObstacle) => !each.isFinal || state === each.path;
-    const here = own.filter((one) => isIn(each, one) && mayWait(one));
-    const worst = here.find(({ obstacle }) => obstacle === 'halted') ?? here[0];
-    return worst && each.count > 0 ? { ...each, obstacle: worst.obstacle } : each;
+    const isHere = ({ state, within }: Occupied) =>
+      (each.isFinal ? [state] : state.split(', ')).includes(each.path) &&
+      (within?.some((id) => isInside(each.path, id)) ?? true);
+    if (each.count === 0) return each;
+    if (halted.some(isHere)) return { ...each, obstacle: 'halted' };
+    return blocked.some(isHere) ? { ...each, obstacle: 'blocked' } : each;
   });
-  return { ...summary, states };
+  const matches = { count: blocked.length, isAtLeast: found.isPartial };
+  return { ...summary, states, ...(blocked.length > 0 && { blocked: matches }) };
 }

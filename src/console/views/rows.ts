@@ -13,9 +13,9 @@ import { Refusal } from '../../web/refusal.ts';
 import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
 import { titleOf } from '../problems/sentences.ts';
-import type { InstanceRow } from '../problems/source.ts';
 import { allowsAge, isFailed, kindOf, type Place, statusIn } from '../protocol/place.ts';
 import type { Row, RowPage } from '../protocol/views.ts';
+import { type Found, listBlocked, onlyBlocked } from './blocked-rows.ts';
 import { type Call, PATIENTLY, totalOf } from './call.ts';
 import { pathOf, pathsById, shortState } from './states.ts';
 
@@ -23,12 +23,6 @@ const BY_AGE = '@age';
 const BY_KEY = '@key';
 /** The entities that one request reads for a filter by a field without an index. */
 const MAX_SCANNED = 5_000;
-
-type Found = Pick<
-  InstanceRow,
-  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'failure' | 'isQueued' | 'activity'
-> &
-  Partial<Pick<InstanceRow, 'due'>>;
 
 /** Reads one page, whose size bounds the work. With `cause` or a scan, any page may be short. */
 export async function listRows(
@@ -54,10 +48,12 @@ export async function listRows(
   const isHalted = status === 'halted';
   const query = { machine, state, olderThanMs, notBefore, isHalted, after, limit };
   const scan = scanFor(call, place);
-  const { rows, next } =
+  const indexed = { ...place, status, sort };
+  const page =
     sort === BY_AGE
       ? await call.world.source.list(query, PATIENTLY)
-      : await listByIndex(call, chart, { ...place, status, sort }, limit, scan);
+      : await (status === 'blocked' ? listWaiting : listByIndex)(call, chart, indexed, limit, scan);
+  const { rows, next } = page;
   if (after === undefined && next === null) scan?.refuseMissingField(kindOf(machine) ?? '');
   const matching = rows.filter(
     ({ halted, failure }) => !cause || hasCause(failure ?? halted ?? '', cause),
@@ -66,6 +62,7 @@ export async function listRows(
     rows: matching.map((row) => rowOf(call, chart, row)),
     next,
     sort,
+    ...('isPartial' in page && page.isPartial === true && { isPartial: true }),
     ...(sort !== BY_AGE && place.descending && { isDescending: true }),
     ...(scan && { scan: { count: scan.scanned, lacksField: scan.missingField !== undefined } }),
   };
@@ -118,6 +115,7 @@ export function withLatestRunsFirst(call: Call, chart: Chart): Place {
 function sortOf(place: Place): string {
   const { machine, state, status, older, since, sort } = place;
   if (kindOf(machine) === undefined) return BY_AGE;
+  if (status === 'blocked') return BY_KEY;
   // Without a filter, sort by key, because the oldest entities would be those that finished long
   // ago.
   const wanted = sort ?? (state || status || older || since ? BY_AGE : BY_KEY);
@@ -177,6 +175,19 @@ async function listByIndex(
     return { ...row, machine, node: null, state: positionText(stored), halted: error };
   });
   return { rows, next: page.next };
+}
+
+/** Only the store can filter by a field or a version, so its pages are then checked row by row. */
+async function listWaiting(
+  call: Call,
+  chart: Chart,
+  place: Place,
+  limit: number,
+  scan?: FieldScan,
+) {
+  if (!place.field && !place.outdated) return listBlocked(call, place, limit);
+  const page = await listByIndex(call, chart, { ...place, status: 'active' }, limit, scan);
+  return { ...page, rows: await onlyBlocked(call, page.rows) };
 }
 
 export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): Row {

@@ -81,8 +81,12 @@ describeBrowser('the console in a browser', () =>
         await Promise.all(Array.from({ length: 30 }, (_, n) => a.place(`test-${n + 10}`)));
         const charge = await b.block('A109', { customer: 'hopper' });
 
+        await page.getByRole('link', { name: 'Overview' }).click();
+        await page.getByRole('link', { name: '1 blocked' }).click();
+        await shows('.rows .key').toEqual(['A109']);
         await page.getByRole('searchbox').fill('hopper');
         await page.keyboard.press('Enter');
+        await page.waitForURL(/search/);
         await page.getByRole('link', { name: 'A109' }).click();
         await shows('.verdict p').toEqual([
           `Waiting for charges/${charge}, which is halted: ${FRAUD_ERROR}`,

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { setup } from 'xstate';
 import { consoleHandler } from '../../../src/console/index.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { sequence, step } from '../../../src/machine.ts';
+import { askEntity, sequence, step } from '../../../src/machine.ts';
 import { toNode } from '../../../src/web/index.ts';
 import { ADMIN } from '../../console/client.ts';
 import { openPhotoQueue } from '../../console/photo-queue.ts';
@@ -75,7 +75,9 @@ describeBrowser('operating entities in the console', () => {
       await shows(page, '.list .card-head').toEqual(['Entities The filters are not applied yet']);
       await page.getByLabel('Order', { exact: true }).selectOption('-@key');
       await shows(page, '.rows .key').toEqual(['eu-3']);
-      await shows(page, '.list .card-head').toEqual(['Entities Send to all Delete all']);
+      await shows(page, '.list .card-head').toEqual([
+        'Entities Run all now Send to all Delete all',
+      ]);
     });
 
     test('after Back, the inputs show the filters of that address', async () => {
@@ -112,6 +114,61 @@ describeBrowser('operating entities in the console', () => {
       await shows(page, '.list .empty p').toEqual([
         'This kind has no index "provider". To filter by a field of the context, enter "context.provider". The indexes are: customer.',
       ]);
+    });
+  });
+
+  describe('blocked entities', () => {
+    test('are counted beside the halted ones, and their link lists them from all states, and no others', async () => {
+      await shop.haltCharges(['c']);
+      const fail = step(() => Promise.reject(new Error('no receipt')), { retries: 0 });
+      const ask = askEntity('charges', 'cancel');
+      const asking = {
+        invoke: { src: 'ask', input: { key: 'c', payload: {} } },
+      } as const;
+      const machine = setup({ actors: { ask, fail } }).createMachine({
+        initial: 'open',
+        states: {
+          open: { on: { void: 'voiding', refund: 'refunding', fail: 'failing' } },
+          voiding: asking,
+          refunding: asking,
+          failing: { invoke: { src: 'fail' } },
+        },
+      });
+      const claims = entities(shop.cluster, defineKind({ name: 'claims', machine }));
+      await claims.create('open');
+      for (const type of ['void', 'refund', 'fail'])
+        await (await claims.create(type)).ask({ type });
+      const page = await open('/');
+      await shows(page, '[aria-label=claims] .badge').toEqual(['1 halted', '2 blocked']);
+      await page.getByRole('link', { name: '2 blocked' }).click();
+      await shows(page, '.rows .key').toEqual(['refund', 'void']);
+      await shows(page, '.segments [aria-current=true]').toEqual(['Blocked']);
+    });
+
+    test('can be paged through and filtered, and an action on all of them spares the others', async () => {
+      await shop.place('healthy', { customer: 'hopper' });
+      await Promise.all(Array.from({ length: 26 }, (_, n) => shop.block(`o-${n + 10}`)));
+      await shop.block('p', { customer: 'hopper' });
+      const page = await open('/entities/orders');
+      await page.getByRole('link', { name: '27 blocked' }).click();
+      await shows(page, '.matches').toEqual(['27 matches']);
+      await page.getByRole('link', { name: 'Next page' }).click();
+      await shows(page, '.rows .key').toEqual(['o-35', 'p']);
+      for (const [filter, keys] of [
+        ['field=customer&value=hopper', ['p']],
+        ['prefix=o-3&descending=1', ['o-35', 'o-34', 'o-33', 'o-32', 'o-31', 'o-30']],
+        ['state=order.payment.open', []],
+        ['older=3600000', []],
+      ] as const) {
+        await page.goto(`${base}/entities/orders?status=blocked&${filter}`);
+        await isDrawn(page);
+        await shows(page, '.rows .key').toEqual(keys);
+      }
+      await page.goto(`${base}/entities/orders?status=blocked`);
+      await click(page, 'Delete all');
+      await confirm(page, 'Delete 27 entities');
+      await page.getByText('27 of 27 done').waitFor();
+      expect((await shop.orders.list()).map(({ key }) => key)).toEqual(['healthy']);
     });
   });
 

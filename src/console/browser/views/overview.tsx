@@ -65,7 +65,7 @@ export function UnservedTile({ machine, queue }: UnservedKind) {
   );
 }
 
-function Tile({ machine, total, isCounting, halted, states, queue }: MachineSummary) {
+function Tile({ machine, total, isCounting, halted, blocked, states, queue }: MachineSummary) {
   if (total === null) {
     return (
       <section class="card tile" aria-label={titleOf(machine)}>
@@ -82,7 +82,6 @@ function Tile({ machine, total, isCounting, halted, states, queue }: MachineSumm
   const ends = occupied.filter(({ isTop, isFinal, isCapped }) => isTop && (isFinal || isCapped));
   const finished = ends.reduce((sum, { count }) => sum + count, 0);
   const open = occupied.filter((state) => state.isLeaf && !ends.includes(state));
-  const blocked = open.find(({ obstacle }) => obstacle === 'blocked');
   const most = Math.max(1, ...open.map(({ count }) => count));
   const largest = open.toSorted((a, b) => b.count - a.count).slice(0, MAX_STATES);
   return (
@@ -91,16 +90,18 @@ function Tile({ machine, total, isCounting, halted, states, queue }: MachineSumm
         <h2>
           <a href={href({ machine })}>{titleOf(machine)}</a>
         </h2>
-        {halted > 0 && (
-          <a href={href({ machine, status: 'halted' })}>
-            <Badge tone="alarm">{`${number(halted)} halted`}</Badge>
-          </a>
-        )}
-        {halted === 0 && blocked && (
-          <a href={href({ machine, state: blocked.id })}>
-            <Badge tone="warn">{`blocked in ${blocked.path}`}</Badge>
-          </a>
-        )}
+        <div class="buttons">
+          {halted > 0 && (
+            <a href={href({ machine, status: 'halted' })}>
+              <Badge tone="alarm">{`${number(halted)} halted`}</Badge>
+            </a>
+          )}
+          {blocked && (
+            <a href={href({ machine, status: 'blocked' })}>
+              <Badge tone="warn">{`${number(blocked.count)}${capSign(blocked.isAtLeast)} blocked`}</Badge>
+            </a>
+          )}
+        </div>
       </div>
       <p class="figure">
         <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}

@@ -90,6 +90,7 @@ export const order = setup({
   },
 }).createMachine({
   id: 'order',
+  meta: { ifMissing: { problem: null } },
   context: ({ input: { extras, ...input }, self }) => ({
     ...input,
     placedAt: now(self),

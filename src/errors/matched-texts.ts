@@ -26,3 +26,6 @@ export const ORIGINAL_HALT = ' It had halted with: ';
 
 /** Begins the refusal to retry a failed job whose debounced key has moved on. */
 export const SUPERSEDED = 'the failed job is superseded';
+
+/** Ends the reply that a deleted entity sends to those that wait for it. */
+export const REMOVED = 'was removed before it answered';

@@ -9,6 +9,7 @@ import {
   machineFindingsIn,
 } from '../../operations/diagnosis/machine-findings.ts';
 import {
+  ABANDONED_REMEDY,
   atMostOnceRemedy,
   causeFilter,
   machineWording,
@@ -162,7 +163,8 @@ export function troubleLines(
 
 function remedyLines(trouble: KindTrouble, sampled: SampledCauses): readonly string[] {
   const { kind, count, causes, remedy } = withSampledRemedy(trouble, sampled);
-  if (trouble.trouble !== 'halted' || remedy !== trouble.remedy) return [remedy];
+  const advisesResolve = remedy !== trouble.remedy || remedy === ABANDONED_REMEDY;
+  if (trouble.trouble !== 'halted' || advisesResolve) return [remedy];
   const withOutputs = causes.filter((cause) => sampled.withOutputs.has(cause));
   if (withOutputs.length === 0) return [remedy, IF_RETRY_FAILS];
   const lines = withOutputs.flatMap(({ text }) =>

@@ -5,7 +5,11 @@ import { INCOMPATIBLE_MACHINE, UNREADABLE_RECORD } from '../../errors/matched-te
 import type { Cause } from '../../inventory/causes.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
-import { machineWording, sharedHaltWording } from '../../operations/diagnosis/machine-wording.ts';
+import {
+  isAbandonment,
+  machineWording,
+  sharedHaltWording,
+} from '../../operations/diagnosis/machine-wording.ts';
 import { failedIn, staleIn } from '../protocol/place.ts';
 import type { Problem } from '../protocol/views.ts';
 import { audienceOf, instances, shown } from './sentences.ts';
@@ -74,11 +78,13 @@ const wordsOf = (finding: MachineFinding) => shown(machineWording(finding, 0, CO
 function byCause(finding: Stopped, most: number): Counted[] {
   const { type: kind, machine, count: all, causes } = finding;
   const place = { machine, status: 'halted' };
-  const named = causes.slice(0, most).map(({ count, text }): Counted => {
-    const { title: subject, detail } = wordsOf({ ...finding, count });
+  const named = causes.slice(0, most).map((each): Counted => {
+    const { count, text } = each;
+    const { title: subject, detail } = wordsOf({ ...finding, count, causes: [each] });
     const title = `${subject}: ${CONSOLE.quote(text.replace(PREFACE, ''))}`;
     const cause = filterOf(text);
-    return [count, { kind, title, detail, since: null, place: { ...place, cause } }];
+    const problem = { kind, title, detail, since: null, place: { ...place, cause } };
+    return [count, { ...problem, ...(isAbandonment(text) && { needsResolve: true }) }];
   });
   const rest = named.reduce((left, [count]) => left - count, all);
   if (rest <= 0) return named;

@@ -1,6 +1,7 @@
 /** The view of one entity or actor. Only `rerunOf` wakes an entity. */
 
 import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
+import { REMOVED } from '../../errors/matched-texts.ts';
 import { shortened } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { FollowedWork } from '../../inventory/awaited.ts';
@@ -130,8 +131,7 @@ function workOf(user: ConsoleUser, work: FollowedWork, halt: string | null): Wor
   const { id, entity, status, attempt, lastError, retryAt } = work;
   const name = logicName(work.name, id);
   const key = work.key ?? work.idempotencyKey ?? null;
-  // This is the text of the reply that a deleted entity sends to those that wait for it.
-  const isAbandoned = entity !== null && halt?.includes(`${entity} was removed before it answered`);
+  const isAbandoned = entity !== null && halt?.includes(`${entity} ${REMOVED}`);
   const own = {
     ...{ id, name, status, attempt, lastError, retryAt, idempotencyKey: key },
     ...(isAbandoned && { isAbandoned }),

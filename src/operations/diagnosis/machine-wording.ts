@@ -1,5 +1,7 @@
 /** The title and the remedy of each problem in a kind or another machine. */
+
 import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
+import { REMOVED } from '../../errors/matched-texts.ts';
 import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
@@ -66,8 +68,12 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
         `the feed ${finding.feed} is not declared on ${finding.nodes.join(', ')}`,
         `Finish the deploy. A new feed may have missed transitions, so afterwards run: chartmesh backfill ${name} ${quoted(finding.feed)}`,
       );
-    case 'halted':
-      return says(`${number(finding.count)} halted`, retryRemedy(`${name} --halted`, to));
+    case 'halted': {
+      const abandoned = finding.causes.filter(({ text }) => isAbandonment(text));
+      const areAll = abandoned.reduce((sum, { count }) => sum + count, 0) >= finding.count;
+      const remedy = areAll ? ABANDONED_REMEDY : retryRemedy(`${name} --halted`, to);
+      return says(`${number(finding.count)} halted`, remedy);
+    }
     case 'unreadable':
       return says(
         `${number(finding.count)} unreadable`,
@@ -127,9 +133,16 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
 export const UNCOUNTED_ADVICE =
   'Check the load of its nodes and of its store, and the locks of that store';
 
+/** Whether the cause of a halt is the deletion of an entity for which the halted one waited. */
+export const isAbandonment = (cause: string): boolean => cause.includes(REMOVED);
+
+export const ABANDONED_REMEDY =
+  'A retry would halt again, because the awaited entity has been deleted. Use `resolve` to give each invocation the outcome that it should have had.';
+
 export function sharedHaltWording({ text, count }: SharedHalt, to: Audience): Wording {
   const title = `${number(count)} halted by: ${to.quote(text)}`;
-  return { title, evidence: [], remedy: retryRemedy(causeFilter(text), to) };
+  const remedy = isAbandonment(text) ? ABANDONED_REMEDY : retryRemedy(causeFilter(text), to);
+  return { title, evidence: [], remedy };
 }
 
 /** The remedy for halts in an `atMostOnce` call, which a retry of many entities never repeats. */

@@ -1,8 +1,10 @@
 /** What `doctor` says about kinds that do not work, and the exit code that goes with it. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, setup } from 'xstate';
+import type { Overview } from '../../../src/console/protocol/views.ts';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { step } from '../../../src/machine.ts';
+import { runEntity, step } from '../../../src/machine.ts';
+import { consoleOf } from '../../console/client.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
@@ -80,6 +82,27 @@ test('`doctor` and `ls` advise `resolve` instead of a retry for a halt in an `at
   expect((await cli('ls')).stderr).toBe(
     `chartmesh: payouts: 1 halted: socket hang up\n${remedy}\n`,
   );
+});
+
+test('`doctor` and the console advise `resolve` for a parent whose child has been deleted', async () => {
+  const { cluster, cli } = await started();
+  const childKind = defineKind({ name: 'charges', machine: plain });
+  const machine = setup({
+    actors: { charge: runEntity('charges', { cancel: null }) },
+  }).createMachine({
+    invoke: { id: 'charge', src: 'charge', input: { key: 'c', input: {} } },
+  });
+  const charges = entities(cluster, childKind);
+  await entities(cluster, defineKind({ name: 'orders', machine })).create('o');
+  await expect.poll(() => charges.count()).toBe(1);
+  await charges.forget('c');
+  await expect.poll(async () => (await cli('doctor')).lines[0]).toBe('orders: 1 halted');
+  const remedy =
+    'A retry would halt again, because the awaited entity has been deleted. Use `resolve` to give each invocation the outcome that it should have had.';
+  expect((await cli('doctor')).lines.slice(2, -1)).toEqual([`  ${remedy}`]);
+  expect((await consoleOf(cluster).view<Overview>('overview')).problems).toMatchObject([
+    { detail: remedy.replaceAll('`', ''), needsResolve: true },
+  ]);
 });
 
 test('`doctor` warns if half of the calls of a kind time out, and then fails `--strict`', async () => {

@@ -40,42 +40,46 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
   const identities = identitiesOf(problems);
   return (
     <ul class="card problems" aria-label="Problems">
-      {problems.map(({ kind, title, detail, location, since, place, parts }, index) => (
-        <li key={identities[index]}>
-          <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
-            <Icon name="alert" />
-          </span>
-          <div>
-            <strong>
-              {place.machine || place.view ? <a href={href(place)}>{title}</a> : title}
-            </strong>
-            <p>
-              {detail}
-              {parts?.map((part, at) => (
-                <span key={href(part.place)}>
-                  {at === 0 ? ' It affects ' : ', '}
-                  <a class="link" href={href(part.place)}>
-                    {part.title}
-                  </a>
-                </span>
-              ))}
-            </p>
-            {location && <code class="location">{location}</code>}
-          </div>
-          {since !== null && (
-            <span class="when">
-              {kind !== 'refused' && 'for '}
-              <Age since={since} />
-              {kind === 'refused' && ' ago'}
+      {problems.map(
+        ({ kind, title, detail, location, since, place, parts, needsResolve }, index) => (
+          <li key={identities[index]}>
+            <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
+              <Icon name="alert" />
             </span>
-          )}
-          {(kind === 'halted' || kind === 'failed') && (place.cause || isStale(place)) && (
-            <ActionButton right="retry" dialog={<RetryAllDialog place={place} />}>
-              Retry all
-            </ActionButton>
-          )}
-        </li>
-      ))}
+            <div>
+              <strong>
+                {place.machine || place.view ? <a href={href(place)}>{title}</a> : title}
+              </strong>
+              <p>
+                {detail}
+                {parts?.map((part, at) => (
+                  <span key={href(part.place)}>
+                    {at === 0 ? ' It affects ' : ', '}
+                    <a class="link" href={href(part.place)}>
+                      {part.title}
+                    </a>
+                  </span>
+                ))}
+              </p>
+              {location && <code class="location">{location}</code>}
+            </div>
+            {since !== null && (
+              <span class="when">
+                {kind !== 'refused' && 'for '}
+                <Age since={since} />
+                {kind === 'refused' && ' ago'}
+              </span>
+            )}
+            {(kind === 'halted' || kind === 'failed') &&
+              (place.cause || isStale(place)) &&
+              !needsResolve && (
+                <ActionButton right="retry" dialog={<RetryAllDialog place={place} />}>
+                  Retry all
+                </ActionButton>
+              )}
+          </li>
+        ),
+      )}
     </ul>
   );
 }

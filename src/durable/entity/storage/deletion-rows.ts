@@ -5,6 +5,7 @@
 
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { REMOVED } from '../../../errors/matched-texts.ts';
 import type { Receipt } from '../../executor/asks.ts';
 import { cancellationsOf } from '../../executor/child-entities.ts';
 import { withActors } from '../../executor/logic/placeholders.ts';
@@ -43,7 +44,7 @@ export function removalOf(
   const entity = stored.id;
   const returnAddresses = new Map<string, ReturnAddress>();
   const record = recordIn(stored, form, returnAddresses);
-  const refusal = { refused: `${entity} was removed before it answered`, reason: 'forgotten' };
+  const refusal = { refused: `${entity} ${REMOVED}`, reason: 'forgotten' };
   const forgotten = form.reply(refusal).bytes;
   const receipts: Receipt[] = [];
   const messages: Outgoing[] = [];

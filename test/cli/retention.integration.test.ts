@@ -1,15 +1,15 @@
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore, sqliteStore } from '../../src/durable/index.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
-import { describeSqlite, newFile } from '../support/sqlite.ts';
+import { newFile } from '../support/sqlite.ts';
 
 const MODULE = fileURLToPath(new URL('receipts-kind.mjs', import.meta.url));
 
-describeSqlite('with a file of SQLite', () => {
+describe('with a file of SQLite', () => {
   test('`check` says how many entities a new `forgetAfterMs` will delete', async () => {
     const file = newFile();
     const machine = createMachine({ initial: 'paid', states: { paid: { type: 'final' } } });

@@ -1,10 +1,9 @@
 /**
  * Nodes and guests of the last release and of today share limits, deferred events, sorts and feeds.
  */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
-import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import { expectAuditOfJobs, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
@@ -132,7 +131,7 @@ describeLastRelease('jobs in one cluster with release', () => {
     });
   });
 
-  describeSqlite('the commands for dead letters, jobs and environments', () => {
+  describe('the commands for dead letters, jobs and environments', () => {
     test.each(orders)(
       'work when the command line of %s is used with a node of %s',
       async (caller, owner) => {

@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { blake2b } from '@noble/hashes/blake2.js';
 import pg from 'pg';
-import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { type ClusterConfig, NodeId } from '../../src/index.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
-import { describeSqlite } from '../support/sqlite.ts';
 import { type App, type AppProgram, runApp } from './app.ts';
 import type { Effect, KindName, Place } from './kinds.mjs';
 import { type Build, Member, type StartedMember } from './member.ts';
@@ -40,7 +39,7 @@ interface AppOptions<TInput> {
 /** The same tests for PostgreSQL and for SQLite. */
 export function describeStores(tests: ClusterTests): void {
   describePostgresClusters(tests);
-  describeSqlite('in SQLite', () => tests(async () => sqliteCluster()));
+  describe('in SQLite', () => tests(async () => sqliteCluster()));
 }
 
 export function describePostgresClusters(tests: ClusterTests): void {

@@ -1,6 +1,5 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LAST_RELEASE } from '../../harness/release.mjs';
-import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import type { Build, StartedMember } from './member.ts';
 import { startBoth } from './mixed.fixtures.ts';
@@ -9,7 +8,7 @@ import { ordersAt } from './orders.ts';
 import { describeLastRelease } from './release.ts';
 
 describeLastRelease('entities in one cluster with release', () => {
-  describeSqlite('the command of each build', () => {
+  describe('the command of each build', () => {
     test('prints the fields that the release prints, whichever build runs the entity', async () => {
       const { a, keys } = await startBoth(sqliteCluster());
       for (const key of keys) {

@@ -1,8 +1,7 @@
 /** Nodes of the last release and of today's build find each other in a store, and share a kind. */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LAST_RELEASE } from '../../harness/release.mjs';
-import { describeSqlite } from '../support/sqlite.ts';
 import type { Build } from './member.ts';
 import { startBoth } from './mixed.fixtures.ts';
 import { describeStores, sqliteCluster } from './mixed-cluster.ts';
@@ -62,7 +61,7 @@ describeLastRelease('entities in one cluster with release', () => {
     }
   });
 
-  describeSqlite('the options of `retry`', () => {
+  describe('the options of `retry`', () => {
     test('are accepted by owners of both builds', async () => {
       const { b, keys } = await startBoth(sqliteCluster());
       const retry = (key: string, options: object) =>

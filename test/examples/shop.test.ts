@@ -1,13 +1,12 @@
 /** Runs the shop of the README as it is written, in two processes of which one is killed. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../harness/manual/blocks.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { blockInComments } from '../manual/programs/comments.ts';
 import { ROOT } from '../package/packed.ts';
 import { Program } from '../support/program.ts';
-import { describeSqlite } from '../support/sqlite.ts';
 
 function newShop() {
   // The folder is inside the checkout, so that the import 'chartmesh' resolves to this package.
@@ -25,7 +24,7 @@ function newShop() {
   return { run, file: join(cwd, 'shop.db') };
 }
 
-describeSqlite('the shop', () => {
+describe('the shop', () => {
   test('ships an order after the process that took the payment was killed', async () => {
     const { run, file } = newShop();
     const first = run('pay');
@@ -38,7 +37,7 @@ describeSqlite('the shop', () => {
     expect(first.stderr).toBe('');
     expect(second.stderr).toMatch(/^chartmesh \[NODE_DOWN] node down: node@[^\n]*\n$/);
 
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     const rows = database
       .prepare(blockInComments('src/durable/entity-types.ts', 'select '))

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { spawn } from '../../harness/child-process.mjs';
 import { blockOf, everyBlockOf } from '../../harness/manual/blocks.ts';
 import type { Live, Overview } from '../../src/console/protocol/views.ts';
@@ -15,7 +15,6 @@ import { ROOT } from '../package/packed.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { callProgram } from '../support/call-program.ts';
 import { freePort } from '../support/free-port.ts';
-import { describeSqlite } from '../support/sqlite.ts';
 
 const PATIENT = { timeout: 120_000, interval: 250 };
 const THUMBNAILS = 'entity:thumbnails';
@@ -66,7 +65,7 @@ async function openPage() {
   return { page, picture, button };
 }
 
-describeSqlite('the example', () => {
+describe('the example', () => {
   test('counts its waiting jobs while all workers are stopped, and finishes them when the workers return', {
     timeout: 480_000,
   }, async () => {

@@ -1,12 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import type { EntityStore, StoreSession } from '../../src/durable/store/entity-store.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { listByFind } from '../durable/store/list.ts';
-
-export const describeSqlite = describe;
 
 /** The path of a file in a new folder, which is removed after the test. */
 export function newFile(): string {

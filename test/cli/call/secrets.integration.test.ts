@@ -1,9 +1,9 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine, fromPromise } from 'xstate';
 import { defineKind, entities, memoryStore, sqliteStore } from '../../../src/durable/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { openShop } from '../shop.ts';
 
 test('`history` and the error of a command redact the `secretNames` in strings', async () => {
@@ -73,7 +73,7 @@ test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide secret context val
   }
 });
 
-describeSqlite('`chartmesh history`', () => {
+describe('`chartmesh history`', () => {
   test('hides secret context values that an error message quotes, and names who retried the entity', async () => {
     const file = newFile();
     const node = await LocalNode.start({ store: sqliteStore(file) });

@@ -1,11 +1,11 @@
 /** How long `copy` waits for a node that has not shut down gracefully. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Source } from '../../../src/cli/copy/source.ts';
 import { sqliteStore } from '../../../src/durable/index.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
-import { describeSqlite, LIFE, newFile, sessionOf } from '../../support/sqlite.ts';
+import { LIFE, newFile, sessionOf } from '../../support/sqlite.ts';
 
-describeSqlite('`chartmesh copy`', () => {
+describe('`chartmesh copy`', () => {
   test.each([
     ['its lease time', { leaseMs: 20_000 }, 20_000],
     ['4 s if it has stored no lease time', {}, 4_000],

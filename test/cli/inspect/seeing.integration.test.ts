@@ -1,8 +1,8 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
 import { defineKind, entities, memoryStore, sqliteStore } from '../../../src/durable/index.ts';
 import { callProgram } from '../../support/call-program.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { shopOn } from './seeing.fixtures.ts';
 
 const facts = (text: string) =>
@@ -33,7 +33,7 @@ test('`ls` and `doctor` report halted entities, but `ls` fails for them only wit
   expect((await cli('ls', '--strict')).code).toBe(1);
 });
 
-describeSqlite('the filter `--key-prefix`', () => {
+describe('the filter `--key-prefix`', () => {
   test('selects entities through the nodes, and from the store alone', async () => {
     const file = newFile();
     const { cli, node, orders } = await shopOn(sqliteStore(file));
@@ -155,7 +155,7 @@ test('`drop-feed` is refused while the kind declares the feed, and removes its e
   });
 });
 
-describeSqlite('while no node runs', () => {
+describe('while no node runs', () => {
   test('`ls`, `show` and `history` read the store, and other commands fail', async () => {
     const file = newFile();
     const { node } = await shopOn(sqliteStore(file));

@@ -2,13 +2,13 @@
  * Tests the commands in a cluster in which an API process has created jobs, but no node serves
  * their kind.
  */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, sqliteStore } from '../../../src/durable/index.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const emptyKind = (name: string) => defineKind({ name, machine: createMachine({}) });
 
@@ -35,7 +35,7 @@ async function apiWith(...kinds: readonly string[]) {
 
 const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
 
-describeSqlite('when no node serves a kind of jobs', () => {
+describe('when no node serves a kind of jobs', () => {
   test('`show` distinguishes a job that waits in the inbox from an unknown key, even when no node runs', async () => {
     const { api, cli } = await apiWith('mails');
     const waits = failure(
@@ -86,7 +86,7 @@ describeSqlite('when no node serves a kind of jobs', () => {
   test('and with no node running, `ls --strict` reports overdue jobs of a never-served kind, and exits with 1', async () => {
     const { api, cli, file } = await apiWith('mails');
     await api.cluster.stop();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     database.exec('update chartmesh_inbox set at = at - 120000');
     database.close();
     expect(await cli('ls', '--strict')).toMatchObject({

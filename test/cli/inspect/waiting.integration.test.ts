@@ -1,8 +1,8 @@
 /** What the commands say about an order that waits for a halted entity. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { sqliteStore } from '../../../src/durable/index.ts';
 import { callProgram } from '../../support/call-program.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { blockedOrder, steady } from '../composed.ts';
 
 const CAUSE = '503\ufffd[31m for token=[hidden]';
@@ -51,7 +51,7 @@ test("`show` traces a blocked entity through its child and the child's request t
   await expectExplained((await blockedOrder()).cli);
 });
 
-describeSqlite('while no node runs', () => {
+describe('while no node runs', () => {
   test('`show` reads the store to trace a blocked entity to the halted step', async () => {
     const file = newFile();
     const { node } = await blockedOrder({ store: sqliteStore(file) });

@@ -1,10 +1,10 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore, sqliteStore } from '../../../src/durable/index.ts';
 import type { EntityStore } from '../../../src/durable/store/entity-store.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { keysIn } from './whole-lists.fixtures.ts';
 
 /** The state of an audit takes some 2,500 bytes. */
@@ -45,7 +45,7 @@ test('`doctor` and `ls` say that their counts by state omit very long states', a
   expect(stderr).toContain(says);
 });
 
-describeSqlite('while no node runs', () => {
+describe('while no node runs', () => {
   test('`ls` still matches state values of over 2,000 bytes, and counts them in one row', async () => {
     const file = newFile();
     await (await auditsOn(sqliteStore(file))).cluster.stop();

@@ -1,5 +1,5 @@
 /** The commands and a guest on a queue of jobs, with and without its worker. */
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { defineKind, entities, limits, sqliteStore } from '../../../src/durable/index.ts';
 import { createGuest } from '../../../src/index.ts';
 import { limit, sequence } from '../../../src/machine.ts';
@@ -9,7 +9,7 @@ import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { statusCheck } from '../../../src/operations/selection.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const machine = sequence<{ fails?: true }>()
   .step(
@@ -65,7 +65,7 @@ test.for<[string[], string]>([
   expect((await callProgram(['ls', 'entities', ...args])).stderr).toContain(text);
 });
 
-describeSqlite('a job queue', () => {
+describe('a job queue', () => {
   test('is filtered by `--status`, so that `forget --status queued` erases only the queued jobs', async () => {
     const { cli, listed } = await queue();
     expect(await listed('--status', 'running')).toEqual(['a']);

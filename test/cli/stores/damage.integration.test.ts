@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind, entities, sqliteStore } from '../../../src/durable/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const MODULE = fileURLToPath(new URL('../damaging-kinds.mjs', import.meta.url));
 
@@ -18,7 +18,7 @@ async function commandFor(name: string) {
     callProgram([command, MODULE, '--store', file, '--kind', name, ...flags]);
 }
 
-describeSqlite('with a migration that loses values or skips work of stored entities', () => {
+describe('with a migration that loses values or skips work of stored entities', () => {
   test('`migrate` warns about context values that would be lost, and with `--strict` writes nothing', async () => {
     const cli = await commandFor('misspelt');
     expect(await cli('migrate', '--strict')).toMatchObject({

@@ -1,11 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { callProgram } from '../../support/call-program.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { MODULE, pathOf, storedRooms } from './versions.fixtures.ts';
 
-describeSqlite('with a file of SQLite', () => {
+describe('with a file of SQLite', () => {
   test('`check` says that it is normal for a scheduled kind to have no entities before its first run', async () => {
     const args = ['check', pathOf('../sweep-kind.mjs'), '--store', await storedRooms()];
     expect((await callProgram(args)).stdout).toContain(
@@ -37,7 +36,7 @@ describeSqlite('with a file of SQLite', () => {
 
   test('`--skip-finished` leaves out finished entities', async () => {
     const file = await storedRooms();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     const checked = () => callProgram(['check', MODULE, '--store', file, '--skip-finished']);
     database.exec("update chartmesh_entity set status = 'done' where state = 'old'");
@@ -65,7 +64,7 @@ describeSqlite('with a file of SQLite', () => {
     const file = await storedRooms();
     const codeWith = async (...flags: string[]) =>
       (await callProgram(['check', MODULE, '--store', file, ...flags])).code;
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec(`delete from chartmesh_entity where state = 'old'`);
     // The rooms have a warning, and no table is stored.
@@ -77,7 +76,7 @@ describeSqlite('with a file of SQLite', () => {
 
   test('`check --kind` checks only the named kind, and suggests a name if it is misspelt', async () => {
     const file = await storedRooms();
-    const database = await openDatabase(file);
+    const database = openDatabase(file);
     onTestFinished(() => void database.close());
     database.exec(`delete from chartmesh_entity where state = 'old'`);
     const checked = (kind: string) =>

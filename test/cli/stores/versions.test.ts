@@ -1,13 +1,12 @@
 import { writeFileSync } from 'node:fs';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../../src/system/clock.ts';
 import { callProgram } from '../../support/call-program.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { MODULE, pathOf, storedRooms } from './versions.fixtures.ts';
 
 const WITHOUT_KINDS = pathOf('../../../harness/goals.mjs');
 
-describeSqlite('with a file of SQLite', () => {
+describe('with a file of SQLite', () => {
   test('`check` says that a store may be the wrong one only if all kinds are empty', async () => {
     const file = await storedRooms();
     expect((await callProgram(['check', MODULE, '--store', file])).stderr).not.toContain('wrong');

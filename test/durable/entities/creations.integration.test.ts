@@ -14,7 +14,7 @@ import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { reply, runEntity } from '../../../src/machine.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { usePostgres } from '../store/postgres/lab.ts';
 import { EntityNodes } from './entity-nodes.ts';
 import { KindNode } from './kind-node.ts';
@@ -106,14 +106,13 @@ function testRealStore(open: () => Promise<Database>): void {
   });
 }
 
-describeSqlite('creations in a SQLite store', () =>
+describe('creations in a SQLite store', () =>
   testRealStore(async () => {
     const file = newFile();
     const tx = openDatabase(file);
     onTestFinished(() => void tx.close());
     return { store: sqliteStore(file), tx, run: (sql) => tx.exec(sql) };
-  }),
-);
+  }));
 
 describePostgres('creations in a PostgreSQL store', () => {
   const lab = usePostgres();

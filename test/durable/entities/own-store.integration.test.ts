@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
 import {
   check,
@@ -13,7 +13,7 @@ import { entity } from '../../../src/machine.ts';
 import { expose, web } from '../../../src/web/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { options, parcelKind } from './own-store.fixtures.ts';
 
 const order = createMachine({
@@ -40,7 +40,7 @@ async function depot() {
   return { node, files, store, parcels, main, own, isPacked };
 }
 
-describeSqlite('a kind with its own store', () => {
+describe('a kind with its own store', () => {
   test('exchanges messages with other kinds, and has history, lists and feeds', async () => {
     const { node, parcels, main, own } = await depot();
     own.exec('create table audit (event text)');

@@ -1,7 +1,7 @@
 /** Lists on real databases that a release of format 1 has created, from a node and from a guest. */
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import {
   check,
@@ -17,7 +17,7 @@ import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { createGuest } from '../../../src/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { orderMachine, PLACED } from '../store/format-1/order.ts';
 import { sampleOf } from '../store/format-1/sample.ts';
 
@@ -90,7 +90,7 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
   await expect(orders.count(of2026)).rejects.toMatchObject({ reason: 'outdated' });
 }
 
-describeSqlite('with SQLite', () => {
+describe('with SQLite', () => {
   test('lists find an entity of format 1, and a filter by index fails as outdated until `migrateAll` has run', async () => {
     const file = newFile();
     const database = openDatabase(file);

@@ -1,5 +1,5 @@
 import pg from 'pg';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type EntityStore,
   entities,
@@ -17,7 +17,7 @@ import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile, ownerOf } from '../../support/sqlite.ts';
+import { newFile, ownerOf } from '../../support/sqlite.ts';
 import { fill } from '../store/narrow-searches.ts';
 import { kindWith } from './indexed-orders.ts';
 
@@ -75,7 +75,7 @@ async function searchHundred(store: Pick<Searches, 'find'>): Promise<void> {
 
 test('a prefix selects the keys that begin with it', () => expectPrefixes(memoryStore()));
 
-describeSqlite('a `keyPrefix` filter in SQLite', () => {
+describe('a `keyPrefix` filter in SQLite', () => {
   test('selects the same keys as in the memory store', () =>
     expectPrefixes(sqliteStore(newFile())));
 

@@ -1,5 +1,5 @@
 /** What operators and lists read in real databases that have mostly finished entities. */
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { ls } from '../../../src/cli/inspect/ls.ts';
 import { Printer } from '../../../src/cli/terminal/printer.ts';
@@ -16,7 +16,7 @@ import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { usePostgres } from '../store/postgres/lab.ts';
 
 const FINISHED = 40_000;
@@ -157,7 +157,7 @@ describePostgres('with 40,000 finished orders in PostgreSQL', () => {
   });
 });
 
-describeSqlite('with 40,000 finished orders in SQLite', () => {
+describe('with 40,000 finished orders in SQLite', () => {
   test('overviews cap the count of finished entities, while lists, counts and checks are exact', async () => {
     const file = newFile();
     const store = sqliteStore(file);

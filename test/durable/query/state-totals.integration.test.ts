@@ -1,11 +1,11 @@
 import pg from 'pg';
-import { onTestFinished, test } from 'vitest';
+import { describe, onTestFinished, test } from 'vitest';
 import { postgresStore, sqliteStore } from '../../../src/durable/index.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { expectTotals, NAME } from './state-totals.fixtures.ts';
 
-describeSqlite('on SQLite', () => {
+describe('on SQLite', () => {
   test(NAME, () => expectTotals(sqliteStore(newFile())));
 });
 

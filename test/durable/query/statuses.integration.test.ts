@@ -1,6 +1,6 @@
 /** The statuses `queued`, `running` and `delayed`, on each store. */
 import pg from 'pg';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import {
   defineKind,
@@ -16,7 +16,7 @@ import { limit, step } from '../../../src/machine.ts';
 import { systemClock as clock } from '../../../src/system/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const DAY = 86_400_000;
 const hang = () => new Promise<void>(() => {});
@@ -131,7 +131,7 @@ const NAME = 'each status agrees with the stored steps and delays, and creations
 
 test(NAME, () => expectStatuses(memoryStore()));
 
-describeSqlite('with SQLite', () => {
+describe('with SQLite', () => {
   test(NAME, () => expectStatuses(sqliteStore(newFile())));
 });
 

@@ -3,11 +3,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
-import { onTestFinished, test } from 'vitest';
+import { describe, onTestFinished, test } from 'vitest';
 import { type EntityStore, postgresStore, sqliteStore } from '../../../src/durable/index.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 
 type Row = Readonly<Record<string, string | number | Buffer>>;
 
@@ -37,7 +36,7 @@ export function testSample(
     own.map((row) => ({ table, row })),
   );
 
-  describeSqlite('with SQLite', () => {
+  describe('with SQLite', () => {
     test(`the stored sample of format ${format} resumes from a SQLite file`, async () => {
       const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
       onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -3,12 +3,12 @@
  * able to read it.
  */
 import { readFileSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { sqliteStore } from '../../../src/durable/index.ts';
 import { remember } from '../../../src/durable/retention/remembered.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const SAMPLE = new URL('../store/retention-1/rows.json', import.meta.url);
 const [SINCE, UNTIL, FORMER_MS] = [1_798_574_400_000, 1_798_660_800_000, 7_776_000_000];
@@ -22,7 +22,7 @@ const orders = {
 const serves = [{ kind: 'orders', version: 1, forgetAfterMs: FORMER_MS }];
 const leases = [{ life: 4_503_599_627_370_497, beat: 12, serves, hasEnded: true }];
 
-describeSqlite('the stored sample of a shortened retention', () => {
+describe('the stored sample of a shortened retention', () => {
   test('is left unchanged until its grace period ends, and then the shorter retention applies', async () => {
     const file = newFile();
     const store = await sqliteStore(file).open('default', systemClock);

@@ -1,12 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { everyBlockOf, filesOf } from '../../../harness/manual/blocks.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 
-describeSqlite('the guide to debouncing', () => {
+describe('the guide to debouncing', () => {
   test('the producer posts without a worker, which later runs only the last input', async () => {
     const cwd = mkdtempSync(join(tmpdir(), 'chartmesh-debouncing-'));
     onTestFinished(() => rmSync(cwd, { recursive: true }));

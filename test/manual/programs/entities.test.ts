@@ -12,7 +12,6 @@ import { testEntities } from '../../../src/testing/index.ts';
 import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { freePort } from '../../support/free-port.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 import { blockInComments } from './comments.ts';
 import { load, sourceOf } from './load-source.ts';
@@ -160,7 +159,7 @@ test('terms page: the welcome sequence is still waiting after six days, and then
   expect(await welcome.result()).toEqual({ outcome: 'done' });
 });
 
-describeSqlite('feeds', () => {
+describe('feeds', () => {
   test('main.ts writes an invoice', () => expectComments(PAGES.feeds, 'main.ts'));
 });
 

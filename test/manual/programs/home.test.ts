@@ -1,8 +1,7 @@
 /** The home page of the site: its programs do what the page says. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles, runProgram } from '../pages/run-program.ts';
 import { folderWith, replaced, sourceOf } from './load-source.ts';
 
@@ -27,7 +26,7 @@ test('the first program of the home page, started as the page says, calls the se
   expect(server.stderr + caller.stderr).toBe('');
 });
 
-describeSqlite('the order on the home page', () => {
+describe('the order on the home page', () => {
   test('charges the order, and does not charge it again when the program runs a second time', async () => {
     const cwd = folderWith({});
     for (const printed of [/^charging with the key orders\/o-17\S+\npaid\n$/, /^paid\n$/]) {

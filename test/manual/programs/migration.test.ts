@@ -1,9 +1,8 @@
 /** docs/entities/changing-a-machine.md: its deploy and its rollback work on a stored order. */
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { Program } from '../../support/program.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 import { folderWith, replaced } from './load-source.ts';
 
@@ -28,7 +27,7 @@ const SERVER = `
   console.log(value, context);
   await Cluster.stop();`;
 
-describeSqlite('a renamed state', () => {
+describe('a renamed state', () => {
   test('is reported by `check` if its migration is missing, is migrated by `migrate`, and survives a rollback', {
     timeout: 120_000,
   }, async () => {

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { blockOf } from '../../../harness/manual/blocks.ts';
 import { defineKind, entities, sqliteStore } from '../../../src/durable/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 
-describeSqlite('docs/production/runbook.md', () => {
+describe('docs/production/runbook.md', () => {
   test('its program reads the context of an entity from a backup without changing the file', async () => {
     const file = newFile();
     const { cluster } = await LocalNode.start({ nodeName: 'shop', store: sqliteStore(file) });

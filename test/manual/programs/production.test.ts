@@ -1,10 +1,9 @@
 /** The programs of docs/production run as they are written. */
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { blockOf, everyBlockOf } from '../../../harness/manual/blocks.ts';
 import { freePort } from '../../support/free-port.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 import { runFiles } from '../pages/run-program.ts';
 import { replaced } from './load-source.ts';
 
@@ -77,7 +76,7 @@ test('checklist: a process is live while its node waits for another one, and is 
   expect(await cluster.actors.service('greeters').ask('greet', 'Ann')).toBe('Hello, Ann');
 });
 
-describeSqlite('monitoring', () => {
+describe('monitoring', () => {
   test('the program of the page serves its readiness check, and its metrics count an order that is stuck', async () => {
     const [metrics, health] = [await freePort(), await freePort()];
     const source = onLoopback(blockOf('docs/production/monitoring.md', 'PrometheusExporter'))

@@ -3,12 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { freePort } from '../../support/free-port.ts';
 import { Program } from '../../support/program.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 
 const NODE = fileURLToPath(new URL('../../support/node-blocking.mjs', import.meta.url));
 const PATIENCE = { interval: 100 };
@@ -43,7 +42,7 @@ async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }
   };
 }
 
-describeSqlite('with SQLite', () => {
+describe('with SQLite', () => {
   test('a step that blocks the event loop for less than `leaseMs` is not taken over, and runs once', async () => {
     const { blocked, rival, folder, release } = await startBlocked({ leaseMs: 120_000 });
     const database = openDatabase(join(folder, 'exports.db'));

@@ -3,14 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../support/free-port.ts';
 import { Program } from '../../support/program.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 
 const NODE = fileURLToPath(new URL('../../support/node-steps.mjs', import.meta.url));
 
-describeSqlite('with SQLite', () => {
+describe('with SQLite', () => {
   test('a step keeps its idempotency key after kill -9 during a backoff and during an attempt', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-steps-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));

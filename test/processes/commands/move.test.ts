@@ -374,7 +374,7 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
       chartmesh_dead: 1100,
       chartmesh_entity: 1101,
       chartmesh_field: 2,
-      chartmesh_history: 1104,
+      chartmesh_history: 1105,
       chartmesh_inbox: 3300,
       chartmesh_once: 2,
     });

@@ -1,5 +1,5 @@
 /** `forget --purge` on real databases, with more waiting posts than a single write deletes. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import {
   defineKind,
@@ -13,7 +13,7 @@ import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const machine = createMachine({
   context: { seen: [] as unknown[] },
@@ -54,7 +54,7 @@ describePostgres('purging on PostgreSQL', () => {
   });
 });
 
-describeSqlite('purging on SQLite', () => {
+describe('purging on SQLite', () => {
   test('`forget --purge` deletes the waiting posts of its entity, and a plain `forget` keeps them', async () => {
     const file = newFile();
     await expectPurge(sqliteStore(file), file);

@@ -23,7 +23,7 @@ import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePgBouncer, describePostgres } from '../../support/postgres-server.ts';
 import { Program } from '../../support/program.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 const NODE = fileURLToPath(new URL('../../support/node-backfill.mjs', import.meta.url));
 const PATIENT = { timeoutMs: 60_000 };
@@ -177,7 +177,7 @@ async function expectFencedByMove(store: EntityStore, sql: (text: string) => unk
 
 describe('in memory', () => inEachStore(async () => memoryStore()));
 
-describeSqlite('on SQLite', () => {
+describe('on SQLite', () => {
   inEachStore(async () => sqliteStore(newFile()));
 
   test('the store refuses backfill entries for a kind that is being moved to another database', async () => {

@@ -1,7 +1,6 @@
-import { test } from 'vitest';
+import { describe, test } from 'vitest';
 import { expectGoals } from '../../support/campaign.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite } from '../../support/sqlite.ts';
 
 describePostgres('entities of real processes, on PostgreSQL', () => {
   test('if a process freezes between storing a state and running its effects, the next owner runs them', async () => {
@@ -31,7 +30,7 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
   });
 });
 
-describeSqlite('entities of real processes, on SQLite', () => {
+describe('entities of real processes, on SQLite', () => {
   test('every event and delay comes once and in order while nodes die and freeze, and the file is locked', async () => {
     const faults = 'kill,freeze,store';
     await expectGoals('entities/run.mjs', [

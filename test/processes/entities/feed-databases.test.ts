@@ -20,7 +20,7 @@ import { sell, type TillKind, tillKind } from '../../durable/feed/till.ts';
 import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePgBouncer, describePostgres } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 
 type Entry = FeedEntry<TillKind>;
 type Handle = (entry: Entry, tx: HandlerTransaction) => unknown;
@@ -488,7 +488,7 @@ describePostgres('feeds on PostgreSQL', () => {
   });
 });
 
-describeSqlite('feeds on SQLite', () => {
+describe('feeds on SQLite', () => {
   const open = async (isShared = false) => {
     const file = newFile();
     const database = openDatabase(file);

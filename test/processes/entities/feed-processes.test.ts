@@ -1,6 +1,6 @@
 /** Feeds between real processes. Needs a build. */
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { sqliteStore } from '../../../src/durable/index.ts';
 import {
   writeContext,
@@ -13,7 +13,7 @@ import { usePostgres } from '../../durable/store/postgres/lab.ts';
 import { freePort } from '../../support/free-port.ts';
 import { describePostgres } from '../../support/postgres-server.ts';
 import { Program } from '../../support/program.ts';
-import { describeSqlite, newFile, sessionOf } from '../../support/sqlite.ts';
+import { newFile, sessionOf } from '../../support/sqlite.ts';
 
 const NODE = fileURLToPath(new URL('../../support/node-feeds.mjs', import.meta.url));
 const KEYS = [...'abcdefghij'];
@@ -71,7 +71,7 @@ describePostgres('on PostgreSQL', () => {
   });
 });
 
-describeSqlite('on SQLite', () => {
+describe('on SQLite', () => {
   async function open() {
     const file = newFile();
     const database = openDatabase(file);

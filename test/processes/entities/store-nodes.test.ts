@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import pg from 'pg';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { callProgram } from '../../support/call-program.ts';
 import { freePort } from '../../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { StoreNode } from '../../support/store-node.ts';
 
 const SECRET = 'the secret of the whole shop';
@@ -52,7 +52,7 @@ async function runShop(store: string, contents: () => Promise<string>) {
   expect([await wrong.exit(), await b.exit()]).toEqual([0, 0]);
 }
 
-describeSqlite('processes on one SQLite file', () => {
+describe('processes on one SQLite file', () => {
   test('find each other, exclude one with a wrong secret, and exit by themselves', async () => {
     const file = newFile();
     const files = () => [file, `${file}-wal`].map((each) => readFileSync(each, 'latin1')).join();

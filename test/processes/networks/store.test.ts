@@ -1,9 +1,9 @@
 /** Nodes that are configured with only a store. Each network namespace stands for a container. */
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { Lab } from '../../support/network-lab.ts';
 import { ip, run } from '../../support/network-namespace.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
-import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { newFile } from '../../support/sqlite.ts';
 import { StoreNode } from '../../support/store-node.ts';
 import { describeNetworks } from './networks.ts';
 
@@ -19,7 +19,7 @@ function listeners(namespace = ''): readonly string[] {
 }
 
 describeNetworks('nodes with a store and default addresses', () => {
-  describeSqlite('on SQLite', () => {
+  describe('on SQLite', () => {
     test('listen on loopback, and do not join another application’s node that has taken the port of a killed peer', async () => {
       const [machine] = await containers(1);
       const store = newFile();

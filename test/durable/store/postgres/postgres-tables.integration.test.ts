@@ -57,7 +57,7 @@ describePostgres('the tables in PostgreSQL', () => {
     const second = newRecord(LIFE, 'a', { was: first.tag, refused, erases: 1 });
     expect(await session.write(second)).toBe(true);
     expect(await session.pack('far', null, 1)).toBeNull();
-    expect(await session.clean(Date.now())).toBe(1);
+    expect(await session.clean(Date.now(), undefined, [[SHARD.kind, 2]])).toBe(1);
   }
 
   test.each([

@@ -1,6 +1,6 @@
 /** What PostgreSQL and SQLite read for a sorted or descending page among a million entities. */
 import pg from 'pg';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { sortable } from '../../../../src/durable/entity/kind/sorted-fields.ts';
 import { defineKind, definitionOf } from '../../../../src/durable/kind.ts';
@@ -15,7 +15,7 @@ import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
-import { describeSqlite, newFile, ownerOf } from '../../../support/sqlite.ts';
+import { newFile, ownerOf } from '../../../support/sqlite.ts';
 
 const FILL_MS = 600_000;
 const LIMIT = 50;
@@ -97,7 +97,7 @@ describePostgres('a sorted list in PostgreSQL', () => {
   });
 });
 
-describeSqlite('the SQLite store', () => {
+describe('the SQLite store', () => {
   test('reads sorted pages by seeking in the primary keys, and sorts nothing', {
     timeout: FILL_MS,
   }, async () => {

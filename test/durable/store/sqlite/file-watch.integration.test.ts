@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { SqliteDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
-import { describeSqlite, keysIn, LIFE } from '../../../support/sqlite.ts';
+import { keysIn, LIFE } from '../../../support/sqlite.ts';
 import { newRecord } from '../contract.ts';
 import { changed, READ, running } from './file-watch.fixtures.ts';
 
@@ -11,7 +11,7 @@ const require = createRequire(import.meta.url);
 /** Opens the file with another copy of SQLite than that of the store. */
 const openWithOtherCopy = (file: string): SqliteDatabase => new (require('libsql'))(file);
 
-describeSqlite('a session of the SQLite store fails permanently', () => {
+describe('a session of the SQLite store fails permanently', () => {
   test('when another copy of SQLite has read the file and closed it, and loses nothing', async () => {
     const { file, session } = await running();
     const other = openWithOtherCopy(file);

@@ -1,12 +1,12 @@
 import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import { type FileHandle, open as openFile } from 'node:fs/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
-import { describeSqlite, keysIn, LIFE } from '../../../support/sqlite.ts';
+import { keysIn, LIFE } from '../../../support/sqlite.ts';
 import { newRecord } from '../contract.ts';
 import { changed, READ, running } from './file-watch.fixtures.ts';
 
-describeSqlite('a session of the SQLite store fails permanently', () => {
+describe('a session of the SQLite store fails permanently', () => {
   test.each(['', '-wal', '-shm'])('when orders.db%s is deleted', async (end) => {
     const { file, session } = await running();
     rmSync(file + end);

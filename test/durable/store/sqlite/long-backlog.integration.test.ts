@@ -1,12 +1,12 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { DUE } from '../../../../src/durable/store/sqlite/sql.ts';
-import { describeSqlite, LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
+import { LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
 import { upTo } from '../../entities/entity-nodes.ts';
 import { newRecord } from '../contract.ts';
 
-describeSqlite('a page of due entities on SQLite', () => {
+describe('a page of due entities on SQLite', () => {
   test.each([
     ['spread evenly', (due: number) => due % 20],
     ['in the last shard', (due: number) => 19 - Math.floor(due / 50)],

@@ -1,7 +1,7 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
-import { describeSqlite, LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
+import { LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
 
 /** The statements with which a node joins, claims and polls three kinds. */
 async function statementsWith(shards: number): Promise<number> {
@@ -28,7 +28,7 @@ async function statementsWith(shards: number): Promise<number> {
   return calls.flat().length;
 }
 
-describeSqlite('SQLite with several kinds', () => {
+describe('SQLite with several kinds', () => {
   test('runs the same number of statements for 256 shards as for one', async () => {
     const few = await statementsWith(1);
     expect(few).toBeGreaterThan(9);

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
-import { describeSqlite, newFile, sessionOf } from '../../../support/sqlite.ts';
+import { newFile, sessionOf } from '../../../support/sqlite.ts';
 import { newMessage, newRecord } from '../contract.ts';
 import { expectSample, sampleOf } from '../format-1/sample.ts';
 
@@ -22,7 +22,7 @@ async function fileWith(script: string) {
   return { store: sqliteStore(file), database };
 }
 
-describeSqlite('a SQLite file of format 1', () => {
+describe('a SQLite file of format 1', () => {
   test('is read as it is', async () => {
     const session = await sessionOf((await fileWith(sampleOf('sqlite'))).store);
     await expectSample(session);
@@ -68,7 +68,7 @@ describeSqlite('a SQLite file of format 1', () => {
   });
 });
 
-describeSqlite('a SQLite file of format 2', () => {
+describe('a SQLite file of format 2', () => {
   test('is read as it is', async () => {
     const { store } = await fileWith(readFileSync(FORMAT_2, 'utf8'));
     const session = await sessionOf(store);

@@ -1,10 +1,9 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { createTables } from '../../../../src/durable/store/sqlite/schema.ts';
 import * as sql from '../../../../src/durable/store/sqlite/sql.ts';
 import { DEAD_LETTERS } from '../../../../src/durable/store/sqlite/sqlite-letters.ts';
-import { describeSqlite } from '../../../support/sqlite.ts';
 
 const { COUNT, COUNT_FORGOTTEN, COUNT_HALTED } = sql;
 
@@ -21,7 +20,7 @@ async function reads(statement: string): Promise<readonly string[]> {
   return steps.map(({ detail }) => detail);
 }
 
-describeSqlite('a statement that the SQLite store runs often', () => {
+describe('a statement that the SQLite store runs often', () => {
   const OF_KEY = 'cluster=? AND kind=? AND key=?';
   const OF_POLL = 'chartmesh_inbox_poll (cluster=? AND kind=? AND parked=?';
 
@@ -57,7 +56,7 @@ describeSqlite('a statement that the SQLite store runs often', () => {
   });
 });
 
-describeSqlite("the counts of a kind's entities in SQLite", () => {
+describe("the counts of a kind's entities in SQLite", () => {
   const SEARCH = 'SEARCH chartmesh_entity USING';
 
   test.each([

@@ -1,15 +1,15 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Search } from '../../../../src/durable/store/search.ts';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
-import { describeSqlite, newFile, ownerOf } from '../../../support/sqlite.ts';
+import { newFile, ownerOf } from '../../../support/sqlite.ts';
 import { expectCounts, expectPage, fill, NARROW, ORDERS } from '../narrow-searches.ts';
 
 const BY_KEY = 'sqlite_autoindex_chartmesh_entity_1 (cluster=? AND kind=? AND key';
 const BY_VALUE = 'PRIMARY KEY (cluster=? AND kind=? AND field=? AND value=? AND key>?';
 
-describeSqlite('a page of a list of entities in SQLite', () => {
+describe('a page of a list of entities in SQLite', () => {
   test('examines few rows, and each of its statements uses the intended index', async () => {
     const file = newFile();
     const session = await ownerOf(sqliteStore(file));

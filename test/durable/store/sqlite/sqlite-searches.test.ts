@@ -1,11 +1,11 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
-import { describeSqlite, newFile, ownerOf } from '../../../support/sqlite.ts';
+import { newFile, ownerOf } from '../../../support/sqlite.ts';
 import { listByFind } from '../list.ts';
 
-describeSqlite('a page of the oldest entities', () => {
+describe('a page of the oldest entities', () => {
   const BY_STATE = 'chartmesh_entity_state (cluster=? AND kind=?';
   const AFTER = '(since,key)>(?,?))';
   const HALTED = [`chartmesh_entity_halted (cluster=? AND kind=? AND ${AFTER}`];

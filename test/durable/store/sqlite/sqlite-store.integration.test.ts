@@ -6,11 +6,10 @@ import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import type { Clock } from '../../../../src/ports.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
-import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord } from '../contract.ts';
 import { folder, LIFE } from './sqlite-store.fixtures.ts';
 
-describeSqlite('the store in a file of SQLite', () => {
+describe('the store in a file of SQLite', () => {
   let sessions: readonly StoreSession[] = [];
   afterEach(async () => {
     await Promise.all(sessions.map((session) => session.close()));

@@ -11,7 +11,6 @@ import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.t
 import { WalFile } from '../../../../src/durable/store/sqlite/wal-file.ts';
 import type { Clock } from '../../../../src/ports.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
-import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord, storeContract } from '../contract.ts';
 import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
 import { folder, LIFE } from './sqlite-store.fixtures.ts';
@@ -54,7 +53,7 @@ describe('the file argument of `sqliteStore`', () => {
   });
 });
 
-describeSqlite('the store in a file of SQLite', () => {
+describe('the store in a file of SQLite', () => {
   let sessions: readonly StoreSession[] = [];
   afterEach(async () => {
     await Promise.all(sessions.map((session) => session.close()));

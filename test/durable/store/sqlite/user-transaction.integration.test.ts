@@ -1,12 +1,12 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { blockOf } from '../../../../harness/manual/blocks.ts';
 import { memoryStore, sqliteStore } from '../../../../src/durable/index.ts';
-import { describeSqlite, newFile } from '../../../support/sqlite.ts';
+import { newFile } from '../../../support/sqlite.ts';
 import { serveOrders } from '../../entities/recipes.ts';
 import { expectPostsOfFeed, serveTabs } from '../../entities/tabs.ts';
 import { add, open } from './user-transaction.fixtures.ts';
 
-describeSqlite("a post in the application's SQLite transaction", () => {
+describe("a post in the application's SQLite transaction", () => {
   test('is inserted at once, gone after a rollback, and keeps its order with a creation', async () => {
     const tx = await open();
     const { tabs, items } = await serveTabs(sqliteStore(tx));

@@ -1,14 +1,14 @@
 /** Posts in a transaction of the application, on SQLite. */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { entities, memoryStore, sqliteStore } from '../../../../src/durable/index.ts';
-import { describeSqlite, newFile } from '../../../support/sqlite.ts';
+import { newFile } from '../../../support/sqlite.ts';
 import { nodeOf, serveTabs } from '../../entities/tabs.ts';
 import { add, open } from './user-transaction.fixtures.ts';
 
 const refusal = (reason: string) => expect.objectContaining({ reason });
 
-describeSqlite("a post in the application's SQLite transaction", () => {
+describe("a post in the application's SQLite transaction", () => {
   test('throws at once for a wrong tx, which stays usable', async () => {
     const own = await open();
     const { tabs, cluster } = await serveTabs(sqliteStore(own));

@@ -127,8 +127,8 @@ describe('secrets and TLS', () => {
     await expect.poll(() => node.cluster.getConnectedNodes().map((each) => each.id)).toEqual([id]);
   });
 
-  test('docs/production/secrets.md says how long the previous secret stays valid', () => {
-    expect(sourceOf('docs/production/secrets.md').replace(/\s+/g, ' ')).toContain(
+  test('docs/cluster/tls.md says how long the previous secret stays valid', () => {
+    expect(sourceOf('docs/cluster/tls.md').replace(/\s+/g, ' ')).toContain(
       `\`limits.secretGraceMs\` (${LIMITS.secretGraceMs / 60_000} minutes)`,
     );
   });
@@ -142,7 +142,7 @@ test.each([
   [
     'an inspecting function',
     expect.stringMatching(/^start -> .*"binding".*"running".*"stopping".*"stopped"\n$/s),
-    blockOf('docs/cluster/inspection-events.md', '// states.ts'),
+    blockOf('docs/cluster/inspector.md', '// states.ts'),
   ],
 ])('the program for %s prints its result and ends', async (_, printed, block) => {
   const counter = blockOf('docs/cluster/actors.md', '// counter.ts');

@@ -43,13 +43,14 @@ export function predates(error: object, count: number): boolean {
 
 /**
  * Collects the rejection of a call that has just begun, if `collectingErrors` is running. The
- * caller must use the returned promise instead of `call`.
+ * caller must use the returned promise instead of `call`. Unless `mayHold` is false, that promise
+ * stays pending if the exit of the process cuts the call off.
  */
-export function trackCall<T>(call: Promise<T>): Promise<T> {
+export function trackCall<T>(call: Promise<T>, mayHold = true): Promise<T> {
   const errors = collected;
   if (errors === null && isCutOffByExit === null) return call;
   return call.catch((error: unknown) => {
-    if (runningHooks === 0 && isCutOffByExit?.(error)) return new Promise(() => {});
+    if (mayHold && runningHooks === 0 && isCutOffByExit?.(error)) return new Promise(() => {});
     errors?.push(error);
     throw error;
   });

@@ -17,6 +17,8 @@ export interface BegunCall {
   readonly clock: Clock;
 }
 
+type Begin = (mayHold: boolean) => BegunCall;
+
 interface ItemIterator<TItem> extends AsyncIterableIterator<TItem> {
   return(): Promise<IteratorResult<TItem, undefined>>;
 }
@@ -33,12 +35,14 @@ const pacers = new WeakMap<Clock, FailurePacer>();
 export class ServiceStream<TItem> implements AsyncIterable<TItem> {
   readonly #service: string;
   readonly #reader: StreamReader;
-  #begin: (() => BegunCall) | undefined;
+  #begin: Begin | undefined;
   #direct: ItemIterator<TItem> | undefined;
   #isTaken = false;
+  /** Set if a response forwards the stream. Its client must learn of a stop. @internal */
+  isForwarded = false;
 
   /** @internal */
-  constructor(service: string, reader: StreamReader, begin: () => BegunCall) {
+  constructor(service: string, reader: StreamReader, begin: Begin) {
     this.#service = service;
     this.#reader = reader;
     this.#begin = begin;
@@ -102,10 +106,10 @@ export class ServiceStream<TItem> implements AsyncIterable<TItem> {
     return iterator;
   }
 
-  #beginCall(begin: () => BegunCall): void {
+  #beginCall(begin: Begin): void {
     this.#begin = undefined;
     const { items } = this.#reader;
-    const { done, clock } = begin();
+    const { done, clock } = begin(!this.isForwarded);
     const pacer = pacers.get(clock) ?? new FailurePacer(clock);
     pacers.set(clock, pacer);
     // A call without a replica fails without any I/O, so an endless retry would block the process.

@@ -169,9 +169,9 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     const reader = new StreamReader(() => `${this.name}.${method}`);
     const maxBytes = this.#actors.openLife?.node.limits.maxMessageBytes;
     const [ownInput, own] = [copyOfMessage(input, maxBytes), copyOfOptions(options, maxBytes)];
-    return new ServiceStream(this.name, reader, () => ({
+    return new ServiceStream(this.name, reader, (mayHold) => ({
       clock: this.#actors.openLife?.ports.clock ?? systemClock,
-      done: trackCall(this.#ask(method, ownInput, own ?? {}, reader)),
+      done: trackCall(this.#ask(method, ownInput, own ?? {}, reader), mayHold),
     }));
   }
 

@@ -105,6 +105,7 @@ function framesOf(items: unknown, options: unknown): EventFrames {
     report(error).catch((own) => warn(new AggregateError([error, own], 'onError has thrown')));
   const frames = new EventFrames(sourceOf(items), guarded, systemClock);
   frames.isCall = items instanceof ServiceStream;
+  if (items instanceof ServiceStream) items.isForwarded = true;
   return frames;
 }
 

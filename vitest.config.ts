@@ -40,6 +40,8 @@ function project(test: TestProjectInlineConfiguration['test'], plugins = [compil
 export default defineConfig({
   test: {
     pool: 'forks',
+    // A cached test would keep importing the sources as they were compiled for an earlier run.
+    fsModuleCache: false,
     server: { deps: { external: [COMPILED] } },
     setupFiles: 'test/support/loopback-setup.ts',
     // One more than the cores that a small machine has: tests between processes often wait.

@@ -18,6 +18,8 @@ export async function failureOf({ file, title }, edits) {
   const options = {
     config: false,
     watch: false,
+    // A cached module would lack the planted mistake.
+    fsModuleCache: false,
     // The test may be in either tier.
     include: [file.replace(/(\.integration)?\.test/, '{,.integration}.test')],
     env: { CHARTMESH_CASES: 'few' },
@@ -29,7 +31,7 @@ export async function failureOf({ file, title }, edits) {
     reporters: [{}],
   };
   const { exitCode } = process;
-  const vitest = await createVitest('test', options, { plugins: [planting(edits)] });
+  const vitest = await createVitest(options, { plugins: [planting(edits)] });
   const { testModules } = await vitest.start().finally(() => vitest.close());
   // Restores the exit code, because Vitest sets it when the test fails, which is the expected
   // result here.

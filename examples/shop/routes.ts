@@ -79,7 +79,7 @@ export function routesOf(
         sort: 'placed',
         descending: true,
         after: query.get('after') ?? undefined,
-        limit: Number(query.get('limit') ?? 100),
+        limit: v.parse(Count, Number(query.get('limit') ?? 100)),
       }),
     ),
     'GET /orders/:id': as('customer', ({ id }, customer) => ownOrder(id, customer)),

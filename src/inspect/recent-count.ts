@@ -6,28 +6,29 @@ const MINUTE_MS = 60_000;
 /** Counts what has happened within `RECENT_MINUTES`. */
 export class RecentCount {
   readonly #clock: Clock;
-  readonly #byMinute = new Map<number, number>();
+  /** The count of each minute in which something has happened, the latest first. */
+  #counts: { readonly minute: number; count: number }[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get sum(): number {
-    this.#forgetOldMinutes();
-    return [...this.#byMinute.values()].reduce((sum, count) => sum + count, 0);
+    return this.#recentAt(this.#minute).reduce((sum, { count }) => sum + count, 0);
   }
 
   add(): void {
-    const minute = this.#forgetOldMinutes();
-    this.#byMinute.set(minute, (this.#byMinute.get(minute) ?? 0) + 1);
+    const minute = this.#minute;
+    const latest = this.#counts[0];
+    if (latest?.minute === minute) latest.count += 1;
+    else this.#counts = [{ minute, count: 1 }, ...this.#recentAt(minute)];
   }
 
-  /** Returns the present minute. */
-  #forgetOldMinutes(): number {
-    const present = Math.floor(this.#clock.now() / MINUTE_MS);
-    for (const minute of this.#byMinute.keys()) {
-      if (minute < present - RECENT_MINUTES) this.#byMinute.delete(minute);
-    }
-    return present;
+  get #minute(): number {
+    return Math.floor(this.#clock.now() / MINUTE_MS);
+  }
+
+  #recentAt(present: number) {
+    return this.#counts.filter(({ minute }) => minute >= present - RECENT_MINUTES);
   }
 }

@@ -5,7 +5,7 @@
  * each of them, a context that the code enters with `enterWith` ends when the call returns.
  * `docs/reference/contexts.md` says which applies where.
  */
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 
 /** Runs code in a context that was chosen earlier. Each call starts from that same context. */
 export type InContext = <T>(run: () => T) => T;
@@ -37,4 +37,14 @@ export function runContained<T>(run: () => T): T {
 export function keepContext(): InContext {
   const kept = createResource();
   return (run) => kept.runInAsyncScope(run);
+}
+
+/**
+ * Whether `enterWith` permanently changes the resource in which it runs, as it does with the flag
+ * `--no-async-context-frame`. The functions above would then pass one caller's context to another.
+ */
+export function leaksContexts(): boolean {
+  const [storage, resource] = [new AsyncLocalStorage<true>(), createResource()];
+  resource.runInAsyncScope(() => storage.enterWith(true));
+  return resource.runInAsyncScope(() => storage.getStore()) === true;
 }

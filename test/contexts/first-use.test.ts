@@ -16,3 +16,11 @@ test('the first store that a method enters after an asynchronous schema stays wi
   const args = ['--input-type=module', '--eval', program];
   expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe('ann nobody\n');
 });
+
+test('the import throws if a flag of Node.js would let one context reach another', () => {
+  const program = `import('chartmesh').catch((error) => console.log(error.message));`;
+  const args = ['--no-async-context-frame', '--eval', program];
+  expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe(
+    'Invalid cluster configuration: the async context of one request could reach another: start Node.js without --no-async-context-frame\n',
+  );
+});

@@ -28,7 +28,7 @@ export function counter(
       sold: { type: 'final' },
     },
   };
-  return createMachine({ ...base, ...config }, { actors });
+  return createMachine({ ...base, ...config }, { actors, delays: { turn: 9_000 } });
 }
 
 export type Kind = Omit<RoomKind, 'name'>;

@@ -15,7 +15,7 @@ import { noFaults } from '../../system/faults.ts';
 import { canCollect, systemHeap } from '../../system/heap.ts';
 import { heapLimitBytes } from '../../system/heap-limit.ts';
 import { systemKeys } from '../../system/keys.ts';
-import { runWithoutContext } from '../../system/no-context.ts';
+import { leaksContexts, runWithoutContext } from '../../system/no-context.ts';
 import { printToStderr, warnProcess } from '../../system/output.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
@@ -63,6 +63,9 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
 const MAX_ADVERTISE_MS = 1_000;
 
 const runtime = runtimeOf(process.versions);
+
+const LEAKING_CONTEXTS =
+  'the async context of one request could reach another: start Node.js without --no-async-context-frame';
 
 /** The system clock, whose `afterPoll` also waits for bytes queued in the read scheduler. */
 const clock: Clock = {
@@ -114,10 +117,10 @@ function secureNetwork(tls: TlsSettings): SecureNetwork {
 /**
  * The ports of a real node. Without `actors`, the node gets a new behavior registry.
  *
- * @throws InvalidClusterConfigError on a runtime that is too old
+ * @throws InvalidClusterConfigError on a runtime that is too old, or leaks async contexts
  */
 export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
-  const problem = versionProblem(runtime);
+  const problem = versionProblem(runtime) ?? (leaksContexts() ? LEAKING_CONTEXTS : null);
   if (problem !== null) throw new InvalidClusterConfigError(problem);
   // Bun may accept the option `onread` without filling the buffer.
   const network = contextFree(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));

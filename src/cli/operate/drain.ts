@@ -30,7 +30,6 @@ const KINDS_WAIT = { timeoutMs: 2_000 };
 /** Takes a node out of the cluster. Other nodes first take over what it serves. */
 export const drain: Command = {
   takes: ['NODE'],
-  // Running handlers and entities get up to five seconds each.
   seconds: '30',
   run: async ({ guest, target, options, printer, warn }) => {
     const node = findNode(guest, target);

@@ -1,6 +1,7 @@
 /** The instances that the filters select, for `ls` and for the commands that act on many. */
 
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import { UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { type InstanceRow, isMeant } from '../../inventory/instances.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
@@ -44,7 +45,7 @@ export interface Page {
  */
 export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGenerator<Page> {
   const { reader, options } = listing;
-  const { cause, where: _, ...filter } = listing.filter;
+  const { cause, isUnreadable, where: _, ...filter } = listing.filter;
   const away: string[] = [];
   const kinds = await servedKinds(listing, type);
   await noteAmbiguity(listing, kinds);
@@ -68,8 +69,10 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
       if (!hasRows && picked.length > 0 && type === 'entity') await noteFormerState(listing, total);
       hasRows ||= picked.length > 0;
       isEmpty &&= !hasRows;
-      const rows = picked.filter(
-        ({ halted, failure }) => cause === undefined || hasCause(failure ?? halted ?? '', cause),
+      const rows = picked.filter(({ halted, failure }) =>
+        isUnreadable
+          ? halted?.startsWith(UNREADABLE_RECORD)
+          : cause === undefined || hasCause(failure ?? halted ?? '', cause),
       );
       if (rows.length > 0) yield { kind, isKeyed: machine.startsWith(KEYED), rows };
       after = page.next ?? undefined;

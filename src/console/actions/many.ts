@@ -37,12 +37,12 @@ async function pageAt(call: Call, after: string | null) {
 
 export async function keys(call: Call): Promise<Batch> {
   const after = call.place.after ?? null;
-  const { rows, next } = await pageAt(call, after);
+  const { rows, next, isPartial } = await pageAt(call, after);
   const queued = rows.filter(({ isQueued }) => isQueued).map(({ key }) => key);
   const unfinished = rows.filter(({ isFinished }) => !isFinished).length;
   const hasOutputs = call.place.status === 'halted' && (await haveOutputs(call, rows));
   const batch = { after, keys: rows.map(({ key }) => key), queued, unfinished, next };
-  return { ...batch, ...(hasOutputs && { hasOutputs }) };
+  return { ...batch, ...(hasOutputs && { hasOutputs }), ...(isPartial && { isPartial }) };
 }
 
 /**
@@ -65,6 +65,8 @@ async function actOnBatch(
   const { kind, handle } = await kindIn(call);
   async function* pages() {
     for (let [read, after] = [0, batch.after]; read < MAX_PAGES; read += 1) {
+      // A cached view may show an entity as blocked although it has continued.
+      if (call.place.status === 'blocked') call.blockers.forgetViews();
       const page = await pageAt(call, after);
       yield page;
       if (page.next === null) return;

@@ -17,6 +17,8 @@ const MAX_LEVELS = 5;
 /** How many states are searched for entities that have sent a request with `askEntity`. */
 const MAX_ASKING_STATES = 20;
 const AT_ONCE = 25;
+/** A list contains whole snapshots, so it is read in small pages, of which little is kept. */
+const LISTED_AT_ONCE = 50;
 
 /** A state with a halted or a blocked entity. */
 export interface Occupied {
@@ -37,6 +39,13 @@ export interface Obstacles {
 }
 
 export const NO_OBSTACLES: Obstacles = { halted: [], blocked: [], isPartial: false, cost: 0 };
+
+interface Listed {
+  readonly id: string;
+  readonly parent: string | undefined;
+  /** The entities whose reply it waits for. */
+  readonly asked: readonly string[];
+}
 
 interface Readers {
   readonly source: Pick<Source, 'chart' | 'list'>;
@@ -69,8 +78,9 @@ class Search {
   }
 
   async run(kinds: readonly MachineTotal[]): Promise<Obstacles> {
-    const listings = kinds.filter(({ halted }) => halted > 0).map((kind) => this.#halted(kind));
-    const [requests, halted] = await Promise.all([this.#requests(kinds), Promise.all(listings)]);
+    const halted: Occupied[] = [];
+    for (const kind of kinds) if (kind.halted > 0) halted.push(...(await this.#halted(kind)));
+    const requests = await this.#requests(kinds);
     for (let [level, known] = [0, 0]; level < MAX_LEVELS; level += 1) {
       const latest = new Map([...this.#stopped].slice(known));
       known = this.#stopped.size;
@@ -84,16 +94,15 @@ class Search {
       this.#isPartial ||= waiting.length > 0;
     }
     const cost = this.#reads + this.#listed / 10;
-    return { halted: halted.flat(), blocked: this.#blocked, isPartial: this.#isPartial, cost };
+    return { halted, blocked: this.#blocked, isPartial: this.#isPartial, cost };
   }
 
   /** Notes the halted entities of a kind, and returns the states of the oldest ones. */
-  async #halted({ machine, halted }: MachineTotal): Promise<readonly Occupied[]> {
+  async #halted({ machine }: MachineTotal): Promise<readonly Occupied[]> {
     const [items, oldest] = await Promise.all([
-      this.#list(machine, { status: 'halted', limit: MAX_ENTITIES }),
+      this.#list(machine, { status: 'halted' }, MAX_ENTITIES),
       this.#readers.source.list({ machine, isHalted: true, limit: PAGE }).catch(() => null),
     ]);
-    this.#isPartial ||= halted > MAX_ENTITIES;
     for (const { id, parent } of items) this.#stopped.set(id, parent);
     return (oldest?.rows ?? []).map(({ state }) => ({ machine, state }));
   }
@@ -112,26 +121,41 @@ class Search {
         return invokes.length > 0 && count > 0 ? { machine: total.machine, path, count } : [];
       });
     });
-    const lists = (await Promise.all(invoking))
-      .flat()
-      .sort((a, b) => a.count - b.count)
-      .slice(0, MAX_ASKING_STATES)
-      .map(({ machine, path }) => this.#list(machine, { status: 'active', in: path, limit: PAGE }));
-    const items = (await Promise.all(lists)).flat();
+    const states = (await Promise.all(invoking)).flat().sort((a, b) => a.count - b.count);
+    this.#isPartial ||= states.length > MAX_ASKING_STATES;
+    const items: Listed[] = [];
+    for (const { machine, path } of states.slice(0, MAX_ASKING_STATES)) {
+      items.push(...(await this.#list(machine, { status: 'active', in: path }, PAGE)));
+    }
     return items.flatMap(({ id, asked }) => asked.map((to) => ({ from: id, to })));
   }
 
-  async #list(machine: string, filter: object) {
+  /** Marks the search as partial if there are more than `most` entities. */
+  async #list(machine: string, filter: object, most: number): Promise<readonly Listed[]> {
     const kind = kindOf(machine) ?? '';
-    const items = await this.#readers
-      .handleOf(kind)
-      .then((handle) => handle.list(filter, { timeoutMs: 10_000 }))
-      .catch(() => this.#failed([]));
-    this.#listed += items.length;
-    return items.map((item) => {
-      const { parent, questions = [] } = item as Pick<OpenWork, 'questions'> & { parent?: string };
-      return { id: `${kind}/${item.key}`, parent, asked: questions.map(({ entity }) => entity) };
-    });
+    const listed: Listed[] = [];
+    for (let after: string | undefined; listed.length <= most;) {
+      const limit = Math.min(LISTED_AT_ONCE, most + 1 - listed.length);
+      const items = await this.#readers
+        .handleOf(kind)
+        .then((handle) => handle.list({ ...filter, after, limit }, { timeoutMs: 10_000 }))
+        .catch(() => this.#failed([]));
+      for (const item of items) {
+        const { parent, questions = [] } = item as Pick<OpenWork, 'questions'> & {
+          parent?: string;
+        };
+        listed.push({
+          id: `${kind}/${item.key}`,
+          parent,
+          asked: questions.map(({ entity }) => entity),
+        });
+      }
+      if (items.length < limit) break;
+      after = items.at(-1)?.key;
+    }
+    this.#listed += listed.length;
+    this.#isPartial ||= listed.length > most;
+    return listed;
   }
 
   /** Notes the entity `id` as blocked, if it waits for a halted or a blocked one. */

@@ -11,6 +11,8 @@ export interface Batch {
   readonly unfinished?: number;
   /** Set if a halted entity in a sample of the batch has kept the output of a step. */
   readonly hasOutputs?: true;
+  /** Set if the search for blocked entities may have missed some. */
+  readonly isPartial?: true;
   readonly next: string | null;
 }
 

@@ -111,6 +111,10 @@ export class Blockers {
   /** Discards what has been read, so that a user soon sees the effect of their action. */
   expire(): void {
     this.#searchedAt = '';
+    this.forgetViews();
+  }
+
+  forgetViews(): void {
     this.#views.clear();
   }
 

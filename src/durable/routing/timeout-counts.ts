@@ -3,12 +3,13 @@ import type { KindTimeouts } from '../../inspect/diagnosis.ts';
 import { RecentCount } from '../../inspect/recent-count.ts';
 import type { Clock } from '../../ports.ts';
 
-/** Bounds the memory and the report. Further kinds are counted once others have recovered. */
-const MAX_KINDS = 64;
+/** Bounds the memory. Beyond this, the kind that was first called longest ago starts afresh. */
+const MAX_KINDS = 1_024;
+/** Bounds the size of a node's report. */
+const MAX_REPORTED = 64;
 
 export class TimeoutCounts {
   readonly #clock: Clock;
-  /** Contains only the kinds with a recent timeout, so that healthy calls cost almost nothing. */
   readonly #kinds = new Map<string, Record<'answers' | 'timeouts', RecentCount>>();
 
   constructor(clock: Clock) {
@@ -17,28 +18,31 @@ export class TimeoutCounts {
 
   /** Counts a call that has ended. */
   add(kind: string, hasTimedOut: boolean): void {
-    if (hasTimedOut) return this.#addTimeout(kind);
-    const counts = this.#kinds.get(kind);
-    if (counts?.timeouts.sum === 0) this.#kinds.delete(kind);
-    else counts?.answers.add();
+    const counts = this.#kinds.get(kind) ?? this.#begin(kind);
+    (hasTimedOut ? counts.timeouts : counts.answers).add();
   }
 
-  #addTimeout(kind: string): void {
-    if (!this.#kinds.has(kind) && this.report().length < MAX_KINDS) {
-      const [answers, timeouts] = [new RecentCount(this.#clock), new RecentCount(this.#clock)];
-      this.#kinds.set(kind, { answers, timeouts });
-    }
-    this.#kinds.get(kind)?.timeouts.add();
+  #begin(kind: string) {
+    const [oldest = ''] = this.#kinds.keys();
+    if (this.#kinds.size >= MAX_KINDS) this.#kinds.delete(oldest);
+    const counts = {
+      answers: new RecentCount(this.#clock),
+      timeouts: new RecentCount(this.#clock),
+    };
+    this.#kinds.set(kind, counts);
+    return counts;
   }
 
-  /** Also forgets the kinds that have recovered. */
+  /** Includes kinds without timeouts, because `doctor` adds up the calls of all nodes. */
   report(): readonly KindTimeouts[] {
-    for (const [kind, { timeouts }] of this.#kinds)
-      if (timeouts.sum === 0) this.#kinds.delete(kind);
-    return [...this.#kinds].map(([kind, { answers, timeouts }]) => ({
-      kind,
-      calls: answers.sum + timeouts.sum,
-      timeouts: timeouts.sum,
-    }));
+    return [...this.#kinds]
+      .map(([kind, { answers, timeouts }]) => ({
+        kind,
+        calls: answers.sum + timeouts.sum,
+        timeouts: timeouts.sum,
+      }))
+      .filter(({ calls }) => calls > 0)
+      .sort((a, b) => b.timeouts - a.timeouts)
+      .slice(0, MAX_REPORTED);
   }
 }

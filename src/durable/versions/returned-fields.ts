@@ -17,7 +17,7 @@ interface Scope {
 }
 
 /** These calls return their first argument, or a copy with its keys. */
-const TRANSPARENT = /^(Object\.freeze|Object\.assign|structuredClone)$/;
+const TRANSPARENT = /^(Object\.freeze|structuredClone)$/;
 const BLOCKS = new Set(['if', 'for', 'while', 'switch', 'catch']);
 
 /**
@@ -62,7 +62,8 @@ function declare(declaration: Tokens, scope: Scope): void {
   const [target = []] = split(declaration, /^=$/);
   const value = declaration.slice(target.length + 1);
   if (isPassedOn(value, scope) || scope.inputs.has(value.join(''))) bind(target, scope);
-  else scope.constants.set(target.join(''), value);
+  // Blocks are not told apart, so a name that is declared twice has no known value.
+  else scope.constants.set(target.join(''), scope.constants.has(target.join('')) ? [] : value);
 }
 
 function isPassedOn(value: Tokens, { inputs }: Scope): boolean {
@@ -89,7 +90,9 @@ function fieldsOf(expression: Tokens, scope: Scope): readonly Field[] | null {
   const inner = tokens.slice(open + 1, -1);
   if (tokens[0] === '(') return fieldsOf(inner, scope);
   const items = split(inner, /^,$/);
-  if (TRANSPARENT.test(tokens.slice(0, open).join(''))) return fieldsOf(items[0] ?? [], scope);
+  const callee = tokens.slice(0, open).join('');
+  if (TRANSPARENT.test(callee)) return fieldsOf(items[0] ?? [], scope);
+  if (callee === 'Object.assign') return items.flatMap((item) => fieldsOf(item, scope) ?? []);
   if (tokens[0] !== '{') return null;
   return items.flatMap(([key = '', colon = ':', ...rest]) => {
     const value = rest.length > 0 ? rest : [key];

@@ -10,6 +10,19 @@ import { LocalNode } from '../../support/local-node.ts';
 
 const plain = createMachine({});
 
+/** The error of an entity that has called an unreadable one. */
+const QUOTING = 'stock/s has failed: The stored entity cannot be restored';
+
+/** An ask with the event `slow` gets no reply. */
+const slowMachine = createMachine({
+  initial: 'busy',
+  states: {
+    busy: { meta: { defer: ['slow'] }, on: { quick: {}, free: 'idle' } },
+    idle: { on: { slow: {} } },
+  },
+});
+const slowKind = defineKind({ name: 'orders', machine: slowMachine, input: () => undefined });
+
 async function started(store = memoryStore()) {
   const { cluster, id } = await LocalNode.start({ nodeName: 'a', store });
   const cli = async (...args: readonly string[]) => {
@@ -25,7 +38,7 @@ function fail(message: string): never {
 
 test('`doctor` exits with 1 for an unreadable entity, and `--status unreadable` lists it without the halted ones', async () => {
   const { cluster, cli } = await started();
-  const machine = createMachine({ on: { pay: { actions: () => fail('no card') } } });
+  const machine = createMachine({ on: { pay: { actions: () => fail(QUOTING) } } });
   const first = entities(cluster, defineKind({ name: 'orders', machine }));
   await first.create('old');
   await first.stop();
@@ -107,14 +120,7 @@ test('`doctor` and the console advise `resolve` for a parent whose child has bee
 
 test('`doctor` warns if half of the calls of a kind time out, and then fails `--strict`', async () => {
   const { cluster, cli } = await started();
-  const machine = createMachine({
-    initial: 'busy',
-    states: {
-      busy: { meta: { defer: ['slow'] }, on: { quick: {}, free: 'idle' } },
-      idle: { on: { slow: {} } },
-    },
-  });
-  const orders = entities(cluster, defineKind({ name: 'orders', machine, input: () => undefined }));
+  const orders = entities(cluster, slowKind);
   await orders.started;
   const round = async (key: string) => {
     const slow = orders.get(`slow-${key}`).ask({ type: 'slow' }, { timeoutMs: 1 });
@@ -136,6 +142,18 @@ test('`doctor` warns if half of the calls of a kind time out, and then fails `--
   expect((await cli('doctor', '--strict')).code).toBe(1);
 });
 
+test('`doctor` counts the calls before the first timeout, so it does not report a rare timeout', async () => {
+  const { cluster, cli } = await started();
+  const orders = entities(cluster, slowKind);
+  await orders.started;
+  await Promise.all(Array.from({ length: 100 }, () => orders.deliver('o', { type: 'quick' })));
+  for (const key of ['1', '2', '3', '4', '5']) {
+    const slow = orders.get(key).ask({ type: 'slow' }, { timeoutMs: 1 });
+    await expect(slow).rejects.toMatchObject({ reason: 'timeout' });
+  }
+  expect((await cli('doctor')).lines).toEqual(['no problem found; nodes that answer: a']);
+});
+
 test('`show` refuses an overlong key, and does not advise trying again', async () => {
   const { cluster, cli } = await started();
   await entities(cluster, defineKind({ name: 'orders', machine: plain })).started;
@@ -144,13 +162,14 @@ test('`show` refuses an overlong key, and does not advise trying again', async (
   expect(code).toBe(2);
 });
 
-test('if the machine throws in `create`, the message names the creation and the error', async () => {
+test('if the machine throws in `create`, the message names the creation, and only the cause has the error', async () => {
   const { cluster } = await started();
   const machine = createMachine({ entry: assign(() => fail('no currency')) });
   const orders = entities(cluster, defineKind({ name: 'orders', machine }));
   await expect(orders.create('o')).rejects.toMatchObject({
     reason: 'threw',
-    message: 'The creation of orders/o failed: the machine threw while it started: no currency',
-    hint: 'Nothing was stored. Fix the machine or the input, and call create() again.',
+    message: 'The creation of orders/o failed: the machine threw while it started',
+    cause: { message: 'no currency' },
+    hint: 'Nothing was stored. `error.cause` has what the machine threw. Fix the machine or the input, and call create() again.',
   });
 });

@@ -190,6 +190,8 @@ test.each<[string, string[] | undefined]>([
   ['({ input: { a = 5, b } }) => ({ a, b, c: 5 })', ['a', 'c']],
   ['({ input = {} }) => { const { a, b = 1 } = input; return { a, b, c: input.c }; }', ['b']],
   ['e=>(check(e),Object.freeze({a:1}))', ['a']],
+  ['() => Object.assign({ a: 1 }, defaults, { b: 5 })', ['a', 'b']],
+  ['() => { if (x) { const c = { a: 1 }; return c; } const c = { b: 1 }; return c; }', undefined],
   ['() => { const n = 1, all = { a: n }; return all; }', ['a']],
   ['() => { function f() { return 1; } const g = () => { return 2; }; return { a: f() }; }', ['a']],
   ['() => { const a = b, b = a; return a; }', undefined],

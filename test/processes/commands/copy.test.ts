@@ -96,7 +96,7 @@ describePostgres('`chartmesh copy` from SQLite to PostgreSQL:', () => {
     expect(JSON.parse(stdout).tables).toMatchObject({
       chartmesh_entity: 1,
       chartmesh_inbox: 2,
-      chartmesh_history: 4,
+      chartmesh_history: 5,
       chartmesh_shard: 256,
     });
     expect(await rows(`select nextval(pg_get_serial_sequence('chartmesh_inbox', 'id'))`)).toEqual([

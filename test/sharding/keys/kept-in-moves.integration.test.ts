@@ -109,14 +109,14 @@ test('a request that makes a machine throw causes a `STATE_LOST` warning, and th
   ]);
 });
 
-test('`actorHandler` does not copy a context that is an object literal, so all keys share it as in XState', async () => {
+test('`actorHandler` gives each key its own copy of a context that is an object literal', async () => {
   const settings = { isOpen: true };
   const on = { get: { actions: reply(({ context }) => context) } };
   const { join, askAll } = await rooms(moving(() => counter({ context: { settings }, on })));
   await join('a');
   await askAll('get');
   settings.isOpen = false;
-  expect(await askAll('get')).toEqual(forAll({ settings: { isOpen: false } }));
+  expect(await askAll('get')).toEqual(forAll({ settings: { isOpen: true } }));
 });
 
 test.for([

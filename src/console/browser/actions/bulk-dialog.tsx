@@ -96,6 +96,9 @@ export function BulkDialog(props: Props) {
             : 'All of them have finished.'}
         </p>
       )}
+      {batches.some(({ isPartial }) => isPartial) && (
+        <p class="callout">More entities may be blocked, because the search was not complete.</p>
+      )}
       {isFinished && props.afterwards && <p class="soft">{props.afterwards}</p>}
       <p role="status" class={failure ? 'callout alarm' : 'soft'}>
         {failure ?? (isCounted ? total === 0 && 'Nothing matches.' : `Counting: ${all} so far …`)}

@@ -168,8 +168,7 @@ export interface ExploreOptions {
   readonly only?: readonly string[];
   /**
    * The search fails with the reason `incomplete` if it needs more runs than this. Default:
-   * 500,000, or 10,000 in the full simulation. The extra runs in which a call succeeds after its
-   * default timeout do not count towards this limit.
+   * 500,000, or 10,000 in the full simulation.
    */
   readonly maxRuns?: number;
   /**

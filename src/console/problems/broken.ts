@@ -6,6 +6,7 @@ import type { Cause } from '../../inventory/causes.ts';
 import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import {
+  atMostOnceRemedy,
   isAbandonment,
   machineWording,
   sharedHaltWording,
@@ -15,6 +16,7 @@ import type { Problem } from '../protocol/views.ts';
 import { audienceOf, instances, shown } from './sentences.ts';
 
 const CONSOLE = audienceOf();
+const AT_MOST_ONCE = shown({ title: '', evidence: [], remedy: atMostOnceRemedy() }).detail;
 
 /** How many causes of one kind the overview lists. The kind's own page lists more. */
 const MAX_CAUSES = 3;
@@ -37,17 +39,18 @@ type Counted = readonly [count: number, problem: Problem];
 
 /**
  * Lists unserved kinds first, then the causes of halts across all kinds, the most frequent first,
- * and then all other problems.
+ * and then all other problems. `atMostOnce` contains the causes of halts in `atMostOnce` calls.
  */
 export function brokenIn(
   all: readonly MachineFinding[],
   now: number,
+  atMostOnce: ReadonlySet<Cause> = new Set(),
   maxCauses = MAX_CAUSES,
 ): readonly Problem[] {
   const { shared, others: findings } = condensed(all);
   const stopped = findings
-    .flatMap((finding) => ('causes' in finding ? byCause(finding, maxCauses) : []))
-    .concat(shared.map(acrossKinds))
+    .flatMap((finding) => ('causes' in finding ? byCause(finding, atMostOnce, maxCauses) : []))
+    .concat(shared.map((halt) => acrossKinds(halt, atMostOnce)))
     .sort(([a], [b]) => b - a);
   const others = findings.flatMap((finding) =>
     'causes' in finding
@@ -63,19 +66,22 @@ export function brokenIn(
 
 const filterOf = (cause: string) => [...cause].slice(0, MAX_FILTER_LENGTH).join('');
 
-function acrossKinds(halt: SharedHalt): Counted {
+function acrossKinds(halt: SharedHalt, atMostOnce: ReadonlySet<Cause>): Counted {
   const parts = halt.parts.map(({ machine, cause }) => ({
     title: instances(cause.count, machine),
     place: { machine, status: 'halted', cause: filterOf(cause.text) },
   }));
   const words = shown(sharedHaltWording(halt, CONSOLE));
+  const others = halt.parts.filter(({ cause }) => !atMostOnce.has(cause));
+  if (others.length < parts.length)
+    words.detail = AT_MOST_ONCE + (others.length > 0 ? ` For the others: ${words.detail}` : '');
   return [halt.count, { kind: 'halted', ...words, since: null, place: {}, parts }];
 }
 
 /** The words of a finding whose title does not depend on the time. */
 const wordsOf = (finding: MachineFinding) => shown(machineWording(finding, 0, CONSOLE));
 
-function byCause(finding: Stopped, most: number): Counted[] {
+function byCause(finding: Stopped, atMostOnce: ReadonlySet<Cause>, most: number): Counted[] {
   const { type: kind, machine, count: all, causes } = finding;
   const place = { machine, status: 'halted' };
   const named = causes.slice(0, most).map((each): Counted => {
@@ -84,6 +90,8 @@ function byCause(finding: Stopped, most: number): Counted[] {
     const title = `${subject}: ${CONSOLE.quote(text.replace(PREFACE, ''))}`;
     const cause = filterOf(text);
     const problem = { kind, title, detail, since: null, place: { ...place, cause } };
+    if (atMostOnce.has(each))
+      return [count, { ...problem, detail: AT_MOST_ONCE, needsResolve: true }];
     return [count, { ...problem, ...(isAbandonment(text) && { needsResolve: true }) }];
   });
   const rest = named.reduce((left, [count]) => left - count, all);

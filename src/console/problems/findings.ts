@@ -2,6 +2,7 @@
  * Lists the problems of a cluster, each with a title and a link to the view that has the details.
  */
 
+import type { Cause } from '../../inventory/causes.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { limitFindingsIn } from '../../operations/diagnosis/limit-findings.ts';
 import {
@@ -86,13 +87,14 @@ const SILENT_STORE: Problem = {
   place: {},
 };
 
-export function findingsOf(around: Around): readonly Problem[] {
+export function findingsOf(around: Around, atMostOnce?: ReadonlySet<Cause>): readonly Problem[] {
   const found = machineFindingsIn(around.counts.machines, around.now, around.unserved);
   return [
     ...(around.isStoreSilent ? [SILENT_STORE] : []),
     ...brokenIn(
       found.filter(({ type }) => isFault(type)),
       around.now,
+      atMostOnce,
     ),
     ...(around.survey ? serviceProblems(around.survey, around.names) : []),
     ...limitFindingsIn(around).map((each) => limitProblem(each, around.now)),
@@ -101,12 +103,16 @@ export function findingsOf(around: Around): readonly Problem[] {
 }
 
 /** The problems of one machine, with more of its causes than the overview has, and its notes. */
-export function machineFindingsOf(total: MachineTotal, { now }: Around): readonly Problem[] {
+export function machineFindingsOf(
+  total: MachineTotal,
+  { now }: Around,
+  atMostOnce?: ReadonlySet<Cause>,
+): readonly Problem[] {
   // The view's heading has the old versions, and `failedJobsOf` groups its failed jobs.
   const found = ownFindingsOf(total, now).filter(
     ({ type }) => type !== 'old_versions' && type !== 'failed_jobs',
   );
-  return brokenIn(found, now, MAX_OWN_CAUSES);
+  return brokenIn(found, now, atMostOnce, MAX_OWN_CAUSES);
 }
 
 export function nodeFindingsOf(around: Around): readonly Problem[] {

@@ -32,6 +32,8 @@ type ReadView = AwaitedView &
   Pick<FoundView, 'parent' | 'states'> & {
     /** Whether a halt has kept the output of a step. */
     readonly hasOutputs: boolean;
+    /** Whether it has halted in an `atMostOnce` call whose outcome is unknown. */
+    readonly hasUnknownCall: boolean;
   };
 
 export class Blockers {
@@ -126,8 +128,9 @@ export class Blockers {
       // The context and the history would make the cache large.
       const { status, state, since, halted, isUnreadable, invocations, parent, states } = view;
       const hasOutputs = (view.keptOutputs ?? []).length > 0;
+      const hasUnknownCall = view.atMostOnceSteps !== undefined;
       const position = { status, state, states, since };
-      return { ...position, halted, isUnreadable, invocations, parent, hasOutputs };
+      return { ...position, halted, isUnreadable, invocations, parent, hasOutputs, hasUnknownCall };
     };
     const cached = this.#views.get(`${kind}/${key}`) ?? new CachedResult(clock, read, CACHE);
     this.#views.set(`${kind}/${key}`, cached);

@@ -12,7 +12,7 @@ import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
 import { failedJobsOf } from './failed-jobs.ts';
 import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
-import { obstaclesIn, withObstacles } from './obstacles.ts';
+import { atMostOnceCauses, obstaclesIn, withObstacles } from './obstacles.ts';
 import { withDetails } from './row-details.ts';
 import { listRows, needsScan, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { isAbortable, summaryOf } from './states.ts';
@@ -29,6 +29,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   const chart = await chartOf(call, total);
   const obstacles = obstaclesIn(call);
   const failed = failedJobsOf(call, total);
+  const atMostOnce = atMostOnceCauses(call, [total]);
   const mayFinish = chart.states.some(({ type }) => type === 'final');
   const lastHour = total.queue && mayFinish && world.lastHour(kindOf(total.machine) ?? '');
   const page = await pageOf(call, chart).then(
@@ -54,7 +55,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     edges: total.edges,
     fields: total.fields ?? [],
     sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),
-    problems: [...(await failed), ...machineFindingsOf(total, scene)],
+    problems: [...(await failed), ...machineFindingsOf(total, scene, await atMostOnce)],
     insight: (state && world.insights.of(total.machine, state.id, scene.counts)) ?? null,
     ...(total.schedules && {
       schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },

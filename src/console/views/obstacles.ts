@@ -1,13 +1,39 @@
 /** Marks the states that have halted or blocked entities, so that they do not look healthy. */
+import type { Cause } from '../../inventory/causes.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
 import { NO_OBSTACLES, type Obstacles, type Occupied } from '../problems/obstacles.ts';
+import type { MachineTotal } from '../problems/source.ts';
+import { kindOf } from '../protocol/place.ts';
 import type { MachineSummary, StateTotal } from '../protocol/views.ts';
 import type { Call } from './call.ts';
+
+/** Bounds the entities that a poll reads. The most frequent causes come first. */
+const MAX_SAMPLES = 20;
 
 export async function obstaclesIn({ scene, blockers }: Call): Promise<Obstacles> {
   // Skip the search while a node does not answer, because each read would wait for its timeout.
   if (silentIn(scene.counts.nodes).length > 0) return { ...NO_OBSTACLES, isPartial: true };
   return blockers.obstacles(scene.halted);
+}
+
+/** Finds the causes of halts in `atMostOnce` calls by reading one entity of each, like `doctor`. */
+export async function atMostOnceCauses(
+  { scene, blockers }: Call,
+  totals: readonly MachineTotal[],
+): Promise<ReadonlySet<Cause>> {
+  // Skip the reads that would wait for a silent node or a slow store.
+  if (silentIn(scene.counts.nodes).length > 0) return new Set();
+  const samples = totals
+    .filter(({ countedAt }) => countedAt === undefined)
+    .flatMap(({ machine, trouble }) => (trouble?.causes ?? []).map((cause) => ({ machine, cause })))
+    .filter(({ cause }) => !cause.isUnreadable)
+    .sort((a, b) => b.cause.count - a.cause.count)
+    .slice(0, MAX_SAMPLES)
+    .map(async ({ machine, cause }) => {
+      const view = await blockers.viewOf(kindOf(machine) ?? '', cause.keys[0] ?? '');
+      return view?.hasUnknownCall ? [cause] : [];
+    });
+  return new Set((await Promise.all(samples)).flat());
 }
 
 /** A parallel region is not marked if it has finished, or waits for something else. */

@@ -145,9 +145,15 @@ export function sharedHaltWording({ text, count }: SharedHalt, to: Audience): Wo
   return { title, evidence: [], remedy };
 }
 
-/** The remedy for halts in an `atMostOnce` call, which a retry of many entities never repeats. */
-export function atMostOnceRemedy(example: string): string {
-  return `An \`atMostOnce\` call may have taken effect. Ask the provider about each such entity, and record the outcome with \`chartmesh resolve\`. To see the call, run: chartmesh show ${quoted(example)}`;
+/**
+ * The remedy for halts in an `atMostOnce` call, which a retry of many entities never repeats. The
+ * console passes no `example`, because it links to the entities.
+ */
+export function atMostOnceRemedy(example?: string): string {
+  const how = example
+    ? `\`chartmesh resolve\`. To see the call, run: chartmesh show ${quoted(example)}`
+    : 'Resolve on its page.';
+  return `An \`atMostOnce\` call may have taken effect. Ask the provider about each such entity, and record the outcome with ${how}`;
 }
 
 /** `selection` contains the arguments with which `chartmesh retry` selects the entities. */

@@ -28,6 +28,7 @@ describe('a DNS lookup that the loopback guard refuses in a child process, which
       test('offends', () => void createRequire(import.meta.url)('./start.cjs'));
       test('behaves', () => {});`,
     'vitest.config.mjs': `export default { test: {
+      reporters: [['json', { stdout: true }]],
       setupFiles: ${JSON.stringify(join(ROOT, 'test/support/loopback-setup.ts'))},
     } };`,
   };
@@ -49,7 +50,7 @@ describe('a DNS lookup that the loopback guard refuses in a child process, which
 
   test('makes the test that started the child fail, and no other test', () => {
     const vitest = join(ROOT, 'node_modules/vitest/vitest.mjs');
-    const { status, stdout } = runAlone(vitest, 'run', '--reporter', 'json');
+    const { status, stdout } = runAlone(vitest, 'run');
     expect(JSON.parse(stdout).testResults[0].assertionResults).toMatchObject([
       { status: 'failed', failureMessages: [expect.stringContaining('a lookup of shop.example')] },
       { status: 'passed' },

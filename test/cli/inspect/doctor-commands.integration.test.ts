@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine, fromPromise } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { cron, limit, sequence } from '../../../src/machine.ts';
+import { systemClock } from '../../../src/system/clock.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
@@ -147,8 +148,8 @@ test('the `drop-feed` command that `doctor` suggests removes a feed that nobody 
   const old = entities(cluster, defineKind({ ...kind, feeds: ['tax'] }));
   await old.create('c');
   await old.stop();
-  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 3_600_000, shouldAdvanceTime: true });
-  onTestFinished(() => void vi.useRealTimers());
+  const later = vi.spyOn(systemClock, 'wallNow').mockImplementation(() => Date.now() + 3_600_000);
+  onTestFinished(() => later.mockRestore());
   await entities(cluster, defineKind(kind)).started;
   expect(await paste('drop-feed')).toBe('the feed has ended; 1 transition removed\n');
 });

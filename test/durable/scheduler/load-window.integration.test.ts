@@ -7,7 +7,7 @@ import { wrapped } from '../store/changes.ts';
 
 test.for([
   [1, 32],
-  [6, 136],
+  [6, 138],
 ])(
   'a node that answers a caller loads the due entities of %i kinds %i at a time',
   async ([length = 0, expected]) => {

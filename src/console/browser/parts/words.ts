@@ -3,6 +3,7 @@ import { elapsedText } from '../../../support/durations.ts';
 import { parseExactJson } from '../../../support/json.ts';
 import { counted } from '../../../support/plurals.ts';
 import { quoted } from '../../../support/shell.ts';
+import type { Work } from '../../protocol/views.ts';
 
 export const number = new Intl.NumberFormat('en').format;
 
@@ -54,13 +55,16 @@ interface Target {
   readonly key: string;
   readonly nodeName: string | null;
   readonly status: string;
+  readonly work?: readonly Pick<Work, 'id' | 'isAbandoned'>[];
 }
 
 /** The command that acts on an instance. Null if no command can. */
-export function commandFor({ machine, key, nodeName, status }: Target): string | null {
+export function commandFor({ machine, key, nodeName, status, work }: Target): string | null {
   const [, type, kind] = /^(entity|actor):([^/]+)$/.exec(machine) ?? [];
   if (!kind || (status !== 'active' && status !== 'halted')) return null;
   const target = quoted(type === 'actor' ? `${kind}/${key}@${nodeName}` : `${kind}/${key}`);
+  const abandoned = work?.find(({ isAbandoned }) => isAbandoned);
+  if (abandoned) return `npx chartmesh resolve ${target} ${quoted(abandoned.id)} --output JSON`;
   return `npx chartmesh ${status === 'halted' ? `retry ${target}` : `send ${target} EVENT`}`;
 }
 

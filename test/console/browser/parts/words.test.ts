@@ -29,6 +29,14 @@ test.each([
 );
 
 test.each([
+  [{ id: 'ship' }, 'npx chartmesh retry orders/a'],
+  [{ id: 'ship', isAbandoned: true }, 'npx chartmesh resolve orders/a ship --output JSON'],
+] as const)('for a halted entity with the work %j, the console suggests `%s`', (work, command) => {
+  const entity = { machine: 'entity:orders', key: 'a', status: 'halted', nodeName: 'web' };
+  expect(commandFor({ ...entity, work: [work] })).toBe(command);
+});
+
+test.each([
   ['{ id: 1 }', 'The changes cannot be read as JSON'],
   ['{ "id": 12345678901234567890 }', 'so large that it would be rounded'],
   ['[1]', 'The changes must be a JSON object'],

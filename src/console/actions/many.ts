@@ -81,7 +81,13 @@ async function actOnBatch(
     act: (key) => notingSecrets(call, key, act(handle, key)),
   });
   bulk.finish();
-  return bulk.result();
+  const result = bulk.result();
+  // An ordinary refusal has the reason `unexpected`, which an operator would take for a bug.
+  const causes = result.causes.map((each) => ({
+    ...each,
+    cause: each.cause.replace(/^unexpected: /, ''),
+  }));
+  return { ...result, causes };
 }
 
 export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {

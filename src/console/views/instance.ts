@@ -143,7 +143,9 @@ function workOf(user: ConsoleUser, work: FollowedWork, halt: string | null): Wor
     return { ...own, awaited: { link, state: null, halted: null, blocker: null } };
   }
   const { state = null, error: halted = null, work: further = [] } = found ?? {};
-  return { ...own, awaited: { link, state, halted, blocker: firstBlocker(user, further) } };
+  const missing = work.awaited?.status === 'missing' && { isMissing: true as const };
+  const blocker = firstBlocker(user, further);
+  return { ...own, awaited: { link, state, halted, blocker, ...missing } };
 }
 
 /** Promises, callbacks and observables, of which only the name is known. */

@@ -6,7 +6,7 @@ import { MAX_ROWS } from '../../inventory/instances.ts';
 import { versionGroupsOf } from '../../operations/inventory/totals.ts';
 import { failureOf } from '../access/failure.ts';
 import { machineFindingsOf } from '../problems/findings.ts';
-import { kindOf, queryOf } from '../protocol/place.ts';
+import { kindOf, type Place, queryOf } from '../protocol/place.ts';
 import type { MachineView, Missing, RowPage } from '../protocol/views.ts';
 import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
 import { failedJobsOf } from './failed-jobs.ts';
@@ -47,6 +47,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     nodes: total.nodes.length,
     oldVersions: total.trouble?.oldVersions ?? null,
     ...(totalOf(call, total.machine + DEBOUNCED_SUFFIX) && { hasDebouncedKeys: true }),
+    listsHalted: 'rows' in page && listsHalted(place, page),
     versions: versionsOf(call),
     matches: 'rows' in page ? await matchesOf(call, total, chart, page) : null,
     // Any node of a kind lists its whole store, but each node lists only its own actors.
@@ -63,6 +64,12 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     ...(lastHour && { lastHour: await lastHour }),
     page,
   };
+}
+
+/** An unreadable entity is stored as active until a node has tried to load it. */
+function listsHalted({ status }: Place, { rows, next }: RowPage): boolean {
+  if (status) return status === 'halted' && (rows.length > 0 || next !== null);
+  return rows.some(({ halted, isUnreadable }) => halted !== null && !isUnreadable);
 }
 
 function versionsOf(call: Call): MachineView['versions'] {

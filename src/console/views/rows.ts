@@ -215,13 +215,21 @@ function titleFor(machine: string, key: string, name: string, nodeName: string |
   return key === '' ? nodeName : `${nodeName} → ${name}`;
 }
 
-/** Marks the rows that wait for a halted entity. While none is halted, this reads nothing. */
+/**
+ * Marks the rows that are unreadable, or that wait for a halted entity. While none is halted, this
+ * reads nothing.
+ */
 export function withBlockers(call: Call, rows: readonly Row[]): Promise<readonly Row[]> {
   const { scene, blockers, user } = call;
   const isAnyHalted = scene.halted.length > 0;
   const marked = rows.map(async (row) => {
     const kind = kindOf(row.machine);
-    if (!isAnyHalted || kind === undefined || row.isFinished || row.halted !== null) return row;
+    if (kind === undefined) return row;
+    if (row.halted !== null) {
+      const view = await blockers.viewOf(kind, row.key);
+      return view?.isUnreadable ? { ...row, isUnreadable: true as const } : row;
+    }
+    if (!isAnyHalted || row.isFinished) return row;
     return { ...row, blocker: await blockers.of(user, kind, row.key) };
   });
   return Promise.all(marked);

@@ -92,7 +92,7 @@ export function BulkDialog(props: Props) {
       {props.warnsOfUnfinished && isCounted && !result && total > 0 && (
         <p class={unfinished > 0 ? 'callout alarm' : 'soft'}>
           {unfinished > 0
-            ? `${number(unfinished)} of them ${plural(unfinished, 'is', 'are')} unfinished, and will never finish. A parent that waits for such an entity halts, unless it handles the error.`
+            ? `${number(unfinished)} of them ${plural(unfinished, 'is', 'are')} unfinished, and will never finish. A parent that waits for such an entity halts, unless it handles the error. The parent of a corrupt record is not notified, and waits until you resolve the invocation on its page.`
             : 'All of them have finished.'}
         </p>
       )}

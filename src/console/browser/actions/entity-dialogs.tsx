@@ -264,8 +264,14 @@ export function SendDialog({ entity, types, isHalted }: SendProps) {
   );
 }
 
-/** `waiting` is the parent, if it waits for this entity. */
-export function ForgetDialog({ entity, waiting }: { entity: Entity; waiting: Link | null }) {
+interface ForgetProps {
+  entity: Entity;
+  /** The parent, if it waits for this entity. */
+  waiting: Link | null;
+  isUnreadable: boolean;
+}
+
+export function ForgetDialog({ entity, waiting, isUnreadable }: ForgetProps) {
   const report = `${idOf(entity)} is deleted.`;
   return (
     <Dialog
@@ -283,6 +289,12 @@ export function ForgetDialog({ entity, waiting }: { entity: Entity; waiting: Lin
           Its parent <EntityLink link={waiting} /> waits for it. The parent will get an error, and
           halts unless it handles that with <code>onError</code>. To let the parent continue, retry
           or finish this entity instead.
+        </p>
+      )}
+      {isUnreadable && !waiting && (
+        <p class="callout warn">
+          If its record is corrupt, its parent and its children are not notified. A parent then
+          waits until you resolve the invocation on its page.
         </p>
       )}
       <ForgetFields />

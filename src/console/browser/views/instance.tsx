@@ -145,7 +145,13 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
       <ActionButton
         right="forget"
         look="danger"
-        dialog={<ForgetDialog entity={entity} waiting={view.isAwaited ? view.parent : null} />}
+        dialog={
+          <ForgetDialog
+            entity={entity}
+            waiting={view.isAwaited ? view.parent : null}
+            isUnreadable={view.status === 'unreadable'}
+          />
+        }
       >
         Delete
       </ActionButton>

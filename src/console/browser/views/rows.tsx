@@ -35,7 +35,9 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
               <span class={row.isFinished ? 'soft' : ''} title={row.state}>
                 <StatePath path={row.shortState} />
               </span>{' '}
-              {row.halted !== null && <Badge tone="alarm">halted</Badge>}
+              {row.halted !== null && (
+                <Badge tone="alarm">{row.isUnreadable ? 'unreadable' : 'halted'}</Badge>
+              )}
               {row.blocker && <Badge tone="warn">blocked</Badge>}
               <Activity row={row} />
               <Cause row={row} />

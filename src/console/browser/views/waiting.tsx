@@ -99,7 +99,9 @@ interface WorkProps {
 function WorkItem({ work, entity, isHalted, hasSucceeded }: WorkProps) {
   const { awaited, lastError, progress, idempotencyKey, status } = work;
   // A running attempt cannot be resolved. For a child that is halted, resolve the child's own step.
-  const isResolvable = awaited ? isHalted : idempotencyKey && (isHalted || status !== 'running');
+  const isResolvable = awaited
+    ? isHalted || awaited.isMissing
+    : idempotencyKey && (isHalted || status !== 'running');
   const resolve = entity && isResolvable && (
     <ActionButton
       right="resolve"
@@ -122,6 +124,12 @@ function WorkItem({ work, entity, isHalted, hasSucceeded }: WorkProps) {
     return (
       <Item icon="chart" aside={aside}>
         <EntityLink link={link} />
+        {awaited.isMissing && (
+          <p class="soft">
+            It does not exist: its message has not arrived yet, or it was deleted. If it was
+            deleted, resolve the invocation.
+          </p>
+        )}
       </Item>
     );
   }

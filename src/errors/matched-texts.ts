@@ -12,6 +12,9 @@ export const UNREADABLE_RECORD = 'The stored entity cannot be restored';
 /** Precedes the list of differences between a record and its machine. */
 export const INCOMPATIBLE_MACHINE = 'does not fit the machine';
 
+/** Precedes the version in the error of a migration that has failed. */
+export const FAILED_MIGRATION = 'the migration from version';
+
 /** Follows the id of a node that has answered at the address of another node. */
 export const WRONG_PEER = 'answers there';
 

@@ -124,7 +124,7 @@ test('`show` of a missing room says that a crash may have lost it', async () => 
   const { run } = await operated(false);
   expect(await run('show', 'lots/bowl')).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/there is no lots\/bowl.*lost in a crash/s),
+    stderr: expect.stringMatching(/lots\/bowl is not running.*lost in a crash/s),
   });
 });
 

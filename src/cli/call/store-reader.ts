@@ -160,7 +160,7 @@ export class StoreReader implements Reader {
       since: columns.since,
       due: delayIn(columns.due),
       halted,
-      isUnreadable: problem !== null || columns.status === 'unreadable',
+      isUnreadable: columns.halted === null ? problem !== null : columns.status === 'unreadable',
       status: root.status,
       isAwake: false,
       states: {},

@@ -89,7 +89,7 @@ async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['
   if (!kind) return notFound(target);
   const hasWorker = isServed(machines, kind);
   if (!hasWorker && machines.some(({ machine }) => machine === KEYED + kind))
-    return new NotFoundError(`there is no ${target} with states`, MISSING_ROOM);
+    return new NotFoundError(`${target} is not running`, MISSING_ROOM);
   const [unserved] = hasWorker ? [] : await unservedErrors(reader, kind, options);
   if (unserved) return unserved;
   // The store only improves the explanation, so its failure must not change the exit code.
@@ -101,9 +101,9 @@ async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['
 
 function notFound(target: string, more = ''): NotFoundError {
   const hint =
-    'Check the spelling. An entity may have been deleted, by `forget` or `forgetAfterMs`, and an actor may have ended. ' +
+    'Check the spelling. An entity may have been deleted, by `forget` or `forgetAfterMs`, and an actor or a room may have ended. ' +
     '`chartmesh ls entities` and `chartmesh ls actors` list what exists. For a service, use `chartmesh ls services`.';
-  return new NotFoundError(`there is no ${target} with states`, hint + more);
+  return new NotFoundError(`${target} was not found`, hint + more);
 }
 
 /**
@@ -153,7 +153,7 @@ function print({ target, printer }: BaseCall, found: Found, deadLetters: number)
 }
 
 /** Reads the entities that the shown one waits for. */
-function entityReader(
+export function entityReader(
   reader: Reader,
   machines: ClusterCounts['machines'],
   options: AskOptions,

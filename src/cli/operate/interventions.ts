@@ -4,6 +4,12 @@ import type { SeenCall } from '../../durable/record/halted-calls.ts';
 import type { OutputChoice } from '../../durable/record/kept-outputs.ts';
 import { repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError } from '../../errors.ts';
+import { blockersIn, followAwaited } from '../../inventory/awaited.ts';
+import {
+  ABANDONED_REMEDY,
+  atMostOnceRemedy,
+  isAbandonment,
+} from '../../operations/diagnosis/machine-wording.ts';
 import { handleOf } from '../../operations/handles.ts';
 import {
   callsToConfirm,
@@ -20,6 +26,8 @@ import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
 import { hiding } from '../call/secrets.ts';
 import { entityIn } from '../call/targets.ts';
+import { entityReader } from '../inspect/show.ts';
+import { blockerLines } from '../inspect/view-lines.ts';
 import { NoEffectError, UsageError } from '../terminal/failures.ts';
 
 /** Undefined if the entity is missing or cannot be read now. The command reports that itself. */
@@ -28,6 +36,30 @@ export function viewOf({ guest, target, options }: Call) {
   return new InventoryReader(guest)
     .show({ machine: `entity:${kind}`, key }, options)
     .catch(() => undefined);
+}
+
+/** The warning for a retry of an entity that waits for a halted one. Otherwise undefined. */
+export async function blockedError(call: Call): Promise<NoEffectError | undefined> {
+  const { guest, target, options } = call;
+  const view = await viewOf(call);
+  if (!view) return undefined;
+  const work = await followAwaited(
+    target,
+    view,
+    entityReader(new InventoryReader(guest), [], options),
+  );
+  const [first] = blockersIn(work);
+  if (!first) return undefined;
+  const hint = `The entity continues once that one does. Run: chartmesh show ${quoted(first.entity)}`;
+  return new NoEffectError(`${target} is not halted, but ${blockerLines(work)[0]}`, hint);
+}
+
+/** The remedy for those failures of a bulk retry that another retry would only repeat. */
+export async function resolveRemedy(call: Call, target: string): Promise<string | undefined> {
+  const view = await viewOf({ ...call, target });
+  if (!view || view.halted === null || view.isUnreadable) return undefined;
+  if (view.atMostOnceSteps) return atMostOnceRemedy(target);
+  return isAbandonment(view.halted) ? ABANDONED_REMEDY : undefined;
 }
 
 /**

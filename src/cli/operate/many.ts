@@ -48,6 +48,8 @@ export interface Action {
   summary?(): readonly string[];
   /** Further fields for the summary of `--json`. */
   facts?(): object;
+  /** The remedy for a failed entity, as `kind/key`, if repeating the command cannot help it. */
+  remedyFor?(id: string): Promise<string | undefined>;
   /** Acts on one entity, and resolves to whether that had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
@@ -59,10 +61,19 @@ class SomeFailedError extends ClusterError {
   readonly code = 'SOME_FAILED';
   readonly hint: string;
 
-  constructor(failed: number, action: Action) {
+  constructor(failed: number, hint: string) {
     super(`it has failed for ${entities(failed)}`);
-    this.hint = `Fix the cause, then ${repetition(action)}.`;
+    this.hint = hint;
   }
+}
+
+/** Reads one entity of each cause to choose the advice. */
+async function adviceFor(causes: readonly FailureGroup[], action: Action): Promise<string> {
+  const all = await Promise.all(causes.map(({ ids: [id = ''] }) => action.remedyFor?.(id)));
+  const own = all.find((remedy) => remedy !== undefined);
+  const general = `Fix the cause, then ${repetition(action)}.`;
+  if (own === undefined) return general;
+  return all.includes(undefined) ? `${general} Some entities need another remedy. ${own}` : own;
 }
 
 function repetition({ again }: Action): string {
@@ -133,7 +144,7 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
     });
   }
   const { failed, noEffect } = bulk.counts;
-  if (failed > 0) throw new SomeFailedError(failed, action);
+  if (failed > 0) throw new SomeFailedError(failed, await adviceFor(bulk.result().causes, action));
   if (noEffect > 0) {
     const { idle, idleHint = 'Narrow the filters.' } = action;
     warn(new NoEffectError(`${entities(noEffect)} ${idle}`, idleHint));

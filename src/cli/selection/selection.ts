@@ -1,7 +1,6 @@
 /** The instances that the filters select, for `ls` and for the commands that act on many. */
 
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
-import { UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { type InstanceRow, isMeant } from '../../inventory/instances.ts';
 import { KEYED } from '../../inventory/machine-id.ts';
@@ -69,17 +68,30 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
       if (!hasRows && picked.length > 0 && type === 'entity') await noteFormerState(listing, total);
       hasRows ||= picked.length > 0;
       isEmpty &&= !hasRows;
-      const rows = picked.filter(({ halted, failure }) =>
-        isUnreadable
-          ? halted?.startsWith(UNREADABLE_RECORD)
-          : cause === undefined || hasCause(failure ?? halted ?? '', cause),
-      );
+      const rows = isUnreadable
+        ? await unreadableAmong(listing, machine, picked)
+        : picked.filter(
+            ({ halted, failure }) =>
+              cause === undefined || hasCause(failure ?? halted ?? '', cause),
+          );
       if (rows.length > 0) yield { kind, isKeyed: machine.startsWith(KEYED), rows };
       after = page.next ?? undefined;
     } while (after !== undefined);
   }
   if (away.length > 0) throw new NotKnownError(null, [], away);
   if (isEmpty) await checkState(listing, kinds, type);
+}
+
+/** Reads each entity, because a row has only the error, which does not reveal the status. */
+async function unreadableAmong(
+  { reader, options }: Listing,
+  machine: string,
+  rows: readonly InstanceRow[],
+): Promise<readonly InstanceRow[]> {
+  const views = await Promise.all(
+    rows.map(({ key }) => reader.find(key, { ...options, machines: [machine] })),
+  );
+  return rows.filter((_, at) => views[at]?.[0]?.isUnreadable);
 }
 
 /** The kinds that a list can ask nodes for. Warns of stored kinds that no node serves. */

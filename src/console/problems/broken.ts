@@ -148,6 +148,8 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Omit<Problem, 'ti
       const jobs = finding.isDebounced ? staleIn(machine + DEBOUNCED_SUFFIX) : failedIn(machine);
       return { kind: 'failed', since: null, place: jobs };
     }
+    case 'removed_state':
+      return { kind: 'unreadable', since: null, place: { machine, state: finding.state } };
     case 'dead_letters':
       return { kind: 'dead', since: null, place: { view: 'dead-letters', machine } };
     case 'late':

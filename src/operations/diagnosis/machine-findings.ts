@@ -29,6 +29,14 @@ export type MachineFinding = { readonly machine: string } & (
       /** The most frequent first. Their counts may add up to less than `count`. */
       readonly causes: readonly Cause[];
     }
+  /** The machine lacks the state with the id `state`. `key` is one of its entities. */
+  | {
+      readonly type: 'removed_state';
+      readonly state: string;
+      readonly count: number;
+      readonly isAtLeast: boolean;
+      readonly key: string;
+    }
   | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
@@ -111,6 +119,10 @@ export function ownFindingsOf(
     ...(trouble?.shortenings ?? []).map(
       (each) => ({ type: 'retention', machine, ...each }) as const,
     ),
+    ...(total.removedStates ?? []).map(({ state, key }) => {
+      const { count = 0, isCapped = false } = total.states[state] ?? {};
+      return { type: 'removed_state', machine, state, key, count, isAtLeast: isCapped } as const;
+    }),
     { type: 'halted', machine, count: halted, causes: causesOf(false) },
     { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
     ...failedJobsIn(total, machines),
@@ -161,10 +173,10 @@ export function isFault(type: MachineFinding['type']): boolean {
 
 /**
  * Whether work has stopped until somebody acts. Such a finding fails `doctor` even without
- * `--strict`, and its Prometheus alert is critical.
+ * `--strict`, and its Prometheus alert, if it has one, is critical.
  */
 export function isCritical(type: MachineFinding['type']): boolean {
-  return type === 'halted' || type === 'unreadable' || type === 'unserved';
+  return ['halted', 'unreadable', 'removed_state', 'unserved'].includes(type);
 }
 
 /**

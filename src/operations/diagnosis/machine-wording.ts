@@ -1,7 +1,8 @@
 /** The title and the remedy of each problem in a kind or another machine. */
 
 import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
-import { REMOVED } from '../../errors/matched-texts.ts';
+import { FAILED_MIGRATION, REMOVED, UNREADABLE_RECORD } from '../../errors/matched-texts.ts';
+import type { Cause } from '../../inventory/causes.ts';
 import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
@@ -75,9 +76,12 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
       return says(`${number(finding.count)} halted`, remedy);
     }
     case 'unreadable':
+      return says(`${number(finding.count)} unreadable`, unreadableRemedy(finding.causes));
+    case 'removed_state':
       return says(
-        `${number(finding.count)} unreadable`,
-        'Deploy code that can read these records, as their cause advises, or use `chartmesh repair`.',
+        `${atLeast(finding)} in the state ${finding.state}, which the machine no longer has`,
+        'They take no events, and a retry fails. Run `chartmesh check MODULE`, with the file that exports the kind, and deploy the migration that it advises.',
+        `such as ${kind}/${to.quote(finding.key)}`,
       );
     case 'dead_letters':
       return says(
@@ -129,6 +133,20 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
       );
   }
 }
+
+/** `repair` changes only the context, so it helps neither a removed state nor a damaged record. */
+function unreadableRemedy(causes: readonly Cause[]): string {
+  const remedies = causes.map(({ text }) => {
+    if (!text.startsWith(UNREADABLE_RECORD))
+      return 'If a record is damaged, restore it from a backup, or delete its entity with `chartmesh forget`.';
+    return text.includes(FAILED_MIGRATION)
+      ? 'Correct the migration, or give it the values that it needs with `chartmesh repair`.'
+      : READABLE_REMEDY;
+  });
+  return [...new Set(remedies)].join(' ') || READABLE_REMEDY;
+}
+
+const READABLE_REMEDY = 'Deploy code that can read these records, as their cause advises.';
 
 export const UNCOUNTED_ADVICE =
   'Check the load of its nodes and of its store, and the locks of that store';

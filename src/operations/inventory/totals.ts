@@ -46,6 +46,8 @@ export interface MachineTotal extends MachineCounts {
   readonly halted: number;
   /** The problems that were found in the store. Set only for entities whose store has answered. */
   readonly trouble?: StoredTrouble | undefined;
+  /** The states that no migration moves, each with one entity. Set by `withRemovedStates`. */
+  readonly removedStates?: readonly { readonly state: string; readonly key: string }[];
   /** The names of the indexed fields. Set under the same conditions as `trouble`. */
   readonly fields?: readonly string[] | undefined;
   readonly sorts?: StoredTotals['sorts'];

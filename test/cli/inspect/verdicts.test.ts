@@ -24,7 +24,7 @@ const slowMachine = createMachine({
 const slowKind = defineKind({ name: 'orders', machine: slowMachine, input: () => undefined });
 
 async function started(store = memoryStore()) {
-  const { cluster, id } = await LocalNode.start({ nodeName: 'a', store });
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a', store, guestsMayManage: true });
   const cli = async (...args: readonly string[]) => {
     const { code, stdout, stderr } = await callProgram(args, { CHARTMESH_SEEDS: id });
     return { code, lines: stdout.replaceAll(id, 'a').trimEnd().split('\n'), stderr };
@@ -47,7 +47,11 @@ test('`doctor` exits with 1 for an unreadable entity, and `--status unreadable` 
   await expect(orders.deliver('old', { type: 'pay' })).rejects.toThrow();
   await expect.poll(async () => (await cli('doctor')).lines[0]).toBe('orders: 1 unreadable');
   const { code, lines } = await cli('doctor');
-  expect([code, lines.at(-1)]).toEqual([1, 'problems found; nodes that answer: a']);
+  expect([code, lines[2], lines.at(-1)]).toEqual([
+    1,
+    '  Correct the migration, or give it the values that it needs with `chartmesh repair`.',
+    'problems found; nodes that answer: a',
+  ]);
 
   await orders.create('new');
   await orders.deliver('new', { type: 'pay' }).catch(() => {});
@@ -82,7 +86,7 @@ test('`doctor` names a kind whose start was refused, until the kind is stopped',
   expect((await cli('doctor')).lines.join()).not.toContain('could not start');
 });
 
-test('`doctor` and `ls` advise `resolve` instead of a retry for a halt in an `atMostOnce` step', async () => {
+test('`doctor`, `ls` and a bulk `retry` advise `resolve` instead of a retry for a halt in an `atMostOnce` step', async () => {
   const { cluster, cli } = await started();
   const pay = step(async () => fail('socket hang up'), { atMostOnce: true });
   const machine = setup({ actors: { pay } }).createMachine({ invoke: { src: 'pay' } });
@@ -95,9 +99,12 @@ test('`doctor` and `ls` advise `resolve` instead of a retry for a halt in an `at
   expect((await cli('ls')).stderr).toBe(
     `chartmesh: payouts: 1 halted: socket hang up\n${remedy}\n`,
   );
+  expect((await cli('retry', 'payouts', '--halted', '--yes')).stderr).toBe(
+    `1 entity of payouts will be retried\nchartmesh: it has failed for 1 entity\n${remedy}\n`,
+  );
 });
 
-test('`doctor` and the console advise `resolve` for a parent whose child has been deleted', async () => {
+test('`doctor`, `show` and the console advise `resolve` for a parent whose child has been deleted', async () => {
   const { cluster, cli } = await started();
   const childKind = defineKind({ name: 'charges', machine: plain });
   const machine = setup({
@@ -115,6 +122,11 @@ test('`doctor` and the console advise `resolve` for a parent whose child has bee
   expect((await cli('doctor')).lines.slice(2, -1)).toEqual([`  ${remedy}`]);
   expect((await consoleOf(cluster).view<Overview>('overview')).problems).toMatchObject([
     { detail: remedy.replaceAll('`', ''), needsResolve: true },
+  ]);
+  const { lines } = await cli('show', 'orders/o');
+  expect(lines.filter((line) => /retry |resolve /.test(line))).toEqual([
+    'a retry would halt again, because the awaited entity has been deleted',
+    'if you know the outcome: chartmesh resolve orders/o charge --output JSON, or --error TEXT',
   ]);
 });
 

@@ -27,7 +27,6 @@ const CARRIER = [
   'to try again: chartmesh retry carriers/a',
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',
   "  to avoid resolving a later call by mistake, add: --idempotency-key 'carriers/a/KEY'",
-  'to cancel it with an event: chartmesh retry carriers/a --event EVENT',
 ];
 
 async function expectExplained(cli: (...args: string[]) => ReturnType<typeof callProgram>) {

@@ -185,7 +185,7 @@ describe('the command line, with a cluster of three processes:', () => {
   test.each([
     [['snapshot', 'apples'], 'no actor has the name apples'],
     [['snapshot', 'orders/unknown'], 'orders/unknown has no state'],
-    [['show', 'orders/unknown'], 'there is no orders/unknown with states'],
+    [['show', 'orders/unknown'], 'orders/unknown was not found'],
     [['ls', 'entities', 'parcels'], 'no entity is of the kind parcels\nThe nodes have orders.\n'],
     [
       ['ask', 'orders/o-19', 'fly'],

@@ -51,7 +51,8 @@ function longestPauseMs(crashes: number): number {
 
 interface Slot {
   readonly share: number;
-  readonly admitted: PromiseWithResolvers<void>;
+  /** Spelled out, because a user's compiler may lack the type `PromiseWithResolvers`. */
+  readonly admitted: { readonly promise: Promise<void>; resolve(): void };
 }
 
 /**

@@ -31,6 +31,10 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
     "serve('users', { remove: () => {} })",
     "serve('users', { remove: () => {} }, { ifServed: 'replace' })",
   ],
+  // This test runs `doctor --strict`, whose verdict now agrees with its exit code.
+  [/(pool as `concurrency`'\),\n.*\^)[a-z ]+/g, '$1problems found'],
+  // This internal is no longer asynchronous.
+  ["openDatabase(':memory:').then(", "Promise.resolve(openDatabase(':memory:')).then("],
   // These internals have only been renamed.
   ['import { SERVICE } from', 'import { SYSTEM_ACTOR as SERVICE } from'],
   ['sendToService', 'sendToSystem'],

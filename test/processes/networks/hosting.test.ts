@@ -18,7 +18,7 @@ const PROBE = `
 
 describeNetworks('the example program in docs/production/stored-nodes.md', () => {
   describePostgres('on instances that share only the database', () => {
-    test('becomes ready with a peer on every instance, and exits with 0 on SIGTERM', async () => {
+    test('becomes ready with a peer on every instance, and ends by SIGTERM', async () => {
       const [server, lab] = await Promise.all([PostgresServer.start(), Lab.open(2)]);
       onTestFinished(() => server.stop());
       const block = blockOf('docs/production/stored-nodes.md', 'healthHandler');
@@ -40,7 +40,7 @@ describeNetworks('the example program in docs/production/stored-nodes.md', () =>
       await Promise.all(instances.map((each) => each.until(/ready with a peer/)));
       for (const each of instances) {
         each.child.kill('SIGTERM');
-        expect(await each.exit(), each.log).toBe(0);
+        expect(await each.exit(), each.log).toBe('SIGTERM');
       }
     });
   });

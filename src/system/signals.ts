@@ -92,9 +92,20 @@ class Shutdown {
   readonly #requests = new HttpRequests(systemClock, openPageStreams, () => this.#haveWork());
   readonly #listener = (signal: Signal): void => void this.#run(signal);
   #isAwaitingPeers = false;
+  /** The signal whose listener has just removed itself, as one does that was added with `once`. */
+  #justHandled: string | symbol | undefined;
+  readonly #onRemoval = (event: string | symbol): void => {
+    this.#justHandled = event;
+    queueMicrotask(() => {
+      this.#justHandled = undefined;
+    });
+  };
 
   add(node: SignalledNode): () => void {
     Reflect.set(globalThis, SHARED, this);
+    // Deno ignores the order that `prependListener` asks for.
+    if (process.versions.deno && this.nodes.size === 0)
+      process.on('removeListener', this.#onRemoval);
     for (const signal of SIGNALS) {
       // The listener must run first, to count those that the application has added with `once`.
       if (!process.listeners(signal).includes(this.#listener))
@@ -109,7 +120,8 @@ class Shutdown {
 
   async #run(signal: Signal): Promise<void> {
     if (this.beganAt !== undefined) return this.#exitEarly(signal, this.beganAt);
-    const endsProcess = process.listenerCount(signal) - signalExitListeners() <= 1;
+    const isAlone = process.listenerCount(signal) - signalExitListeners() <= 1;
+    const endsProcess = isAlone && this.#justHandled !== signal;
     const nodes = [...this.nodes].filter(({ isImplicit }) => endsProcess || !isImplicit);
     // Step aside before the other listeners run, since some end the process only if they are alone.
     if (nodes.length === 0) {
@@ -260,6 +272,7 @@ class Shutdown {
 
   #close(): void {
     Reflect.deleteProperty(globalThis, SHARED);
+    process.off('removeListener', this.#onRemoval);
     for (const signal of SIGNALS) process.off(signal, this.#listener);
     this.#requests.close();
   }

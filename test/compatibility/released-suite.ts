@@ -75,7 +75,7 @@ export class ReleasedSuite {
     const { log } = vitest;
     // The JSON report omits unhandled errors, so they are read from the log.
     const unhandled = [
-      ...log.matchAll(/This error originated in "(.+?)".*\s+The latest test .*? is "(.+)"\. /g),
+      ...log.matchAll(/This error originated in "(.+?)".*\s+The last test .*? was "(.+)"\. /g),
     ].map(([, file, test]) => ({ id: `${file} > ${test} (unhandled error)`, message: log }));
     const caught = Number(/Vitest caught (\d+) unhandled error/.exec(log)?.[1] ?? 0);
     if (!existsSync(report) || caught !== unhandled.length) throw new Error(log);

@@ -33,6 +33,8 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
   ],
   // This test runs `doctor --strict`, whose verdict now agrees with its exit code.
   [/(pool as `concurrency`'\),\n.*\^)[a-z ]+/g, '$1problems found'],
+  // The released tests do not await `fc.assert`, so they could not fail with version 5.
+  ["from 'fast-check'", "from 'fast-check-older'"],
   // This internal is no longer asynchronous.
   ["openDatabase(':memory:').then(", "Promise.resolve(openDatabase(':memory:')).then("],
   // These internals have only been renamed.

@@ -50,7 +50,9 @@ describeUnless(problem, 'a new user of the cluster', () => {
     await terminal.run(install);
     terminal.goOffline('10.0.0.1');
 
-    const members = terminal.start(`${blockOf('docs/cluster/membership.md', 'node member.ts')}
+    // Unlike an interactive shell, a script ends when SIGINT ends its command, unless it has a trap.
+    const members = terminal.start(`trap : INT
+${blockOf('docs/cluster/membership.md', 'node member.ts')}
       until [ -e crash ]; do sleep 0.05; done
       kill -9 %1
       until [ -e end ]; do sleep 0.05; done

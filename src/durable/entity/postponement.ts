@@ -10,12 +10,17 @@ import type { Ticket } from '../machine/permits.ts';
 /** For each queue of permits: since when all waits for it have timed out. */
 const lateSince = new WeakMap<object, number>();
 
-/** Resolves when the write is due. Null if the limit is so slow that waiting only hides the job. */
+/**
+ * Resolves when the write is due. Null if the limit is so slow that waiting only hides the job, or
+ * if other nodes share it. A node whose waits time out would be slower than the others, and its
+ * jobs would fall further and further behind.
+ */
 export function postponement(
   { permits }: Ticket,
   admissions: Admissions,
   clock: Clock,
 ): Promise<void> | null {
+  if (permits.isContested) return null;
   const [since, busySince] = [clock.now(), clock.busyMs?.() ?? 0];
   if (permits.queued <= 1) lateSince.delete(permits);
   if (since - (lateSince.get(permits) ?? since) > PERMITS.slowLimitMs) return null;

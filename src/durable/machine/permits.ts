@@ -66,6 +66,8 @@ export class Ticket implements Queued {
 
 export abstract class Permits {
   protected readonly queue = new TicketQueue<Ticket>();
+  /** Whether other nodes compete for these permits. */
+  isContested = false;
   readonly #timers: Timers<unknown> | null;
   #watch: { readonly timer: unknown } | null = null;
   /**

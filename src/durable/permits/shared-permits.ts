@@ -342,6 +342,7 @@ export class SharedPermits extends Permits {
   }
 
   #startTurn(sight: Sight, granted: number): void {
+    this.isContested = hasRivals(this.#id, sight.ledger);
     const isInDoubt = this.#mustRead || this.#entry.phase === 'unknown';
     this.#turn = isInDoubt ? null : turnOf(this.#id, sight, granted, this.#trend.isDraining);
   }

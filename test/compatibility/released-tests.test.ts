@@ -176,7 +176,6 @@ const EXEMPTIONS: Lists = {
       'if onDone throws again on the stored output',
       'an `atMostOnce` step is not called again while onDone throws',
       'the stored output of a step is still used if a `retry` has failed',
-      'a repair of {"cents":80}',
       'after a version change',
       '`repair` calls a step again',
     ].map((name) => `durable/entities/kept-outputs.test.ts > ${name}`),

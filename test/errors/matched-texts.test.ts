@@ -7,6 +7,8 @@ test('the texts that code searches for keep the wording of earlier releases', ()
     OLDER_RELEASE: 'its release may be older',
     UNREADABLE_RECORD: 'The stored entity cannot be restored',
     INCOMPATIBLE_MACHINE: 'does not fit the machine',
+    FAILED_MIGRATION: 'the migration from version',
+    REMOVED: 'was removed before it answered',
     WRONG_PEER: 'answers there',
     UNNAMED_SPAWN: 'spawns logic that is not in setup',
     STILL_HALTED: 'The entity stays halted, because the outcome of ',

@@ -50,9 +50,9 @@ describeUnless(problem, 'a new user of the cluster', () => {
     await terminal.run(install);
     terminal.goOffline('10.0.0.1');
 
-    // Unlike an interactive shell, a script ends when SIGINT ends its command, unless it has a trap.
-    const members = terminal.start(`trap : INT
-${blockOf('docs/cluster/membership.md', 'node member.ts')}
+    // The last of these commands ends by SIGINT, which a shell reports as 130.
+    const three = blockOf('docs/cluster/membership.md', 'node member.ts').trimEnd();
+    const members = terminal.start(`${three} || [ $? = 130 ]
       until [ -e crash ]; do sleep 0.05; done
       kill -9 %1
       until [ -e end ]; do sleep 0.05; done

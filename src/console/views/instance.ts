@@ -133,7 +133,13 @@ function workOf(user: ConsoleUser, work: FollowedWork, halt: string | null): Wor
   const key = work.key ?? work.idempotencyKey ?? null;
   const isAbandoned = entity !== null && halt?.includes(`${entity} ${REMOVED}`);
   const own = {
-    ...{ id, name, status, attempt, lastError, retryAt, idempotencyKey: key },
+    id,
+    name,
+    status,
+    attempt,
+    lastError,
+    retryAt,
+    idempotencyKey: key,
     ...(isAbandoned && { isAbandoned }),
   };
   if (entity === null) return { ...own, progress: work.progress };

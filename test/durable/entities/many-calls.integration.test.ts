@@ -111,7 +111,8 @@ describe.each([{ wait: true }, { wait: false }])('a burst of creations with %o',
     };
     const [small, large] = [await stopAfter(500, 2_000), await stopAfter(1_100)];
     expect(large.ms - small.ms).toBeLessThan(100);
-    expect(large.ms).toBeLessThanOrEqual(10_000);
+    if (options.wait) expect(large.ms).toBeLessThan(10_000);
+    else expect(large.ms).toBe(10_000);
     expect(large.unsent).toBeGreaterThanOrEqual(600);
   });
 

@@ -57,50 +57,23 @@ test('the limits in docs/production/scaling.md equal those in the code', () => {
   );
 });
 
-test('each headline figure of the README is a ratio of two rates in docs/internals/performance.md', () => {
-  const tables = read('docs/internals/performance.md').split('\n\n').map(tableRows);
-  const rateOf = (cell = '') => Number(cell.replaceAll(',', '').replace(/k$/, 'e3'));
-  const ratiosTo = (rival: string) =>
-    tables.flatMap((rows) => {
-      const [ours = [], theirs = []] = ['chartmesh', rival].map((name) =>
-        rows.find(([first]) => first?.startsWith(name)),
-      );
-      return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
-    });
-  const text = section(readme, 'Performance').replace(/ *\n +/g, ' ');
-  /**
-   * Converts a claim of the README into the name of the alternative, and the rate of chartmesh
-   * divided by the rate of that alternative.
-   */
-  const ratioIn = (claim: string, name: string) => {
-    const [, faster, factor] = /^(.*) ([\d.]+)×$/.exec(claim) ?? [];
-    return { name, ratio: faster === name ? 1 / Number(factor) : Number(factor) };
-  };
-  const figures = text
-    .split('\n\n')
-    .flatMap(tableRows)
-    .flatMap(([, name = '', ...claims]) =>
-      claims.filter(Boolean).map((claim) => ratioIn(claim, name)),
-    );
-  expect(figures).toHaveLength(13);
-  const calls = /(\d+) times as fast as calls in the framework moleculer/.exec(text)?.[1];
-  figures.push({ name: 'moleculer', ratio: Number(calls) });
-  // Both pages round their figures.
-  const unfounded = figures.filter(
-    ({ name, ratio }) => !ratiosTo(name).some((found) => Math.abs(found / ratio - 1) < 0.06),
-  );
-  expect(unfounded).toEqual([]);
-});
+/** A rate in a section of the page about performance, by the start of its row and its column. */
+function rateOf(heading: string, row: string, column: number): number {
+  const rows = tableRows(section(read('docs/internals/performance.md'), heading));
+  const cell = rows.find(([first]) => first?.startsWith(row))?.[column] ?? '';
+  return Number.parseInt(cell.replaceAll(',', ''), 10);
+}
 
-test('the figures of topics in the README are ratios of the published rates', () => {
-  const rateOf = (cell = '') => Number.parseInt(cell.replaceAll(',', ''), 10);
-  const rows = tableRows(section(read('docs/internals/performance.md'), 'Topics'));
-  const [three = [], ten = [], large = []] = rows.map(([, ours, redis, nats]) =>
-    [nats, redis].map((theirs) => (rateOf(ours) / rateOf(theirs)).toFixed(1)),
-  );
-  expect(readme.replace(/\s+/g, ' ')).toContain(
-    `${three[0]} times as many small messages a second as NATS, and ${three[1]} times as many as Redis pub/sub. ` +
-      `Among ten, the ratios are ${ten.join(' and ')}. ` +
-      `With messages of 10 kB among three, they are ${large.join(' and ')}.`,
+test('each headline figure of the README is a ratio of two rates in docs/internals/performance.md', () => {
+  const [topics, workflows, queues] = ['Topics', 'Whole workflows', 'Job queues'] as const;
+  const ratios = [
+    Math.round(rateOf('Messages', 'chartmesh', 1) / rateOf('Messages', 'moleculer', 1)),
+    rateOf(topics, '3 processes, small', 1) / rateOf(topics, '3 processes, small', 3),
+    rateOf(workflows, 'chartmesh', 2) / rateOf(workflows, 'Restate', 2),
+    rateOf(queues, 'BullMQ on PostgreSQL', 4) / rateOf(queues, 'chartmesh', 4),
+  ];
+  const claims = section(readme, 'Performance').matchAll(/([\d.]+)\s+times\s+as\s+fast/g);
+  expect([...claims].map(([, factor]) => Number(factor))).toEqual(
+    ratios.map((ratio) => Number(ratio.toFixed(1))),
   );
 });

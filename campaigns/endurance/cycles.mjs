@@ -26,9 +26,12 @@ const every = Math.min(values.every, Math.floor(count / 2));
 const JUDGED_SHARE = 0.8;
 const MAX_SLOPE_BYTES = 1_024;
 const MAX_PERCENT_PER_HOUR = 1;
-/** With fewer samples, a slope is noise. The short form then reports the total growth. */
+/**
+ * With fewer samples, a slope is noise. The short form then judges the growth in its second half,
+ * because the heap grows by most of a megabyte during the first 1,500 sessions.
+ */
 const MIN_SAMPLES = 20;
-const MAX_GROWTH_BYTES = 256 * 1_024;
+const MAX_LATE_BYTES_PER_SESSION = 512;
 const SETTLE_MS = 5_000;
 /**
  * How the session ends in each of twenty consecutive cycles. A cut opens two sessions, and counts
@@ -94,8 +97,10 @@ report({
 
 function heapRows() {
   if (samples.length < MIN_SAMPLES) {
-    const growth = (samples.at(-1)?.y ?? 0) - (samples[0]?.y ?? 0);
-    return [atMost('growth of the heap since the first rest', MAX_GROWTH_BYTES, growth, 'bytes')];
+    const [middle, last] = [samples.find(({ x }) => x >= count / 2), samples.at(-1)];
+    const growth = (last.y - middle.y) / Math.max(1, last.x - middle.x);
+    const what = 'growth of the heap per session in the second half';
+    return [atMost(what, MAX_LATE_BYTES_PER_SESSION, growth, 'bytes')];
   }
   const perSession = slope(lastShare(samples, JUDGED_SHARE));
   const perHour = (perSession * count * 60) / minutes;

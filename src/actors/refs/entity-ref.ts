@@ -117,13 +117,12 @@ export class EntityRef<
 
   /**
    * Sends an event without waiting for a confirmation, so the event can be lost. Prefer `ask` or
-   * `post`. It never throws.
+   * `post`. It throws only for an unknown option.
    *
    * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits up to a
-   * second for them to be stored. An event that is refused, has an unknown option, or is not stored
-   * within 10 s, is logged and emitted on the sender's `Cluster.actors.deadLetters$`, but is not
-   * stored. After a timeout, the dead letter's `error.delivered` says whether the event may have
-   * run.
+   * second for them to be stored. An event that is refused, or not stored within 10 s, is logged
+   * and emitted on the sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout,
+   * the dead letter's `error.delivered` says whether the event may have run.
    *
    * Other functions named `send` behave differently: the one in `chartmesh/client` retries its
    * event, and the command `send` waits until the entity has run the event.

@@ -19,18 +19,15 @@ test('an entity whose request is purged gets an error', async () => {
   expect(await site.context('askers', 'x')).toEqual({ error: ['forgotten', 'no'] });
 });
 
-test('`send` with an unknown option becomes a dead letter, and does not run', async () => {
+test('`send` with an unknown option throws, and its event does not run', async () => {
   const site = await EntityNodes.start(() => [{ name: 'lists', machine: list }]);
-  const errors: unknown[] = [];
-  site.sim.node('n1').cluster.actors.deadLetters$.subscribe(({ error }) => errors.push(error));
-  const options = [{ tx: {} }, { onse: 'a' }, { once: 'a', by: undefined }, 3];
-  for (const [n, each] of options.entries())
-    site.get('lists', 'a').send({ type: 'add', n }, each as never);
+  const send = (n: number, options: unknown) =>
+    site.get('lists', 'a').send({ type: 'add', n }, options as never);
+  expect(() => send(0, { tx: {} })).toThrow('could not undo the event, so use post() instead');
+  expect(() => send(1, { onse: 'a' })).toThrow('did you mean "once"?');
+  send(2, { once: 'a', by: undefined });
+  send(3, 3);
   await site.sim.advance(1_000);
-  expect(errors).toMatchObject([
-    { message: expect.stringContaining('could not undo the event, so use post() instead') },
-    { message: expect.stringContaining('did you mean "once"?') },
-  ]);
   expect(await site.context('lists', 'a')).toEqual({ seen: [2, 3] });
 });
 

@@ -103,6 +103,10 @@ export function argumentsOf(action: unknown): readonly unknown[] {
   return [...Object.values(action), ...Object.values(fieldsOf(fieldsOf(action).assignment))];
 }
 
+export function isEnqueue(action: unknown): boolean {
+  return fieldsOf(action).type === 'xstate.enqueueActions';
+}
+
 export function isAssign(action: unknown): boolean {
   return fieldsOf(action).type === 'xstate.assign';
 }

@@ -4,7 +4,14 @@ import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { argumentsOf, delayNameOf, isAssign, isValidDelay, operandsOf } from './actions.ts';
+import {
+  argumentsOf,
+  delayNameOf,
+  isAssign,
+  isEnqueue,
+  isValidDelay,
+  operandsOf,
+} from './actions.ts';
 import {
   actionsOf,
   childrenOf,
@@ -187,7 +194,8 @@ function asyncActionsIn({ root, implementations }: AnyStateMachine, machine: str
     .filter(({ action }) => argumentsOf(action).some(isAsync))
     .map(({ name, place, action, isUsed }) => {
       const text = `${place} has an async callback, which XState does not await`;
-      return { remedy: REMOVE_ASYNC, name, text, isWarning: !(isUsed && isAssign(action)) };
+      const fails = isUsed && (isAssign(action) || isEnqueue(action));
+      return { remedy: REMOVE_ASYNC, name, text, isWarning: !fails };
     });
 }
 

@@ -12,7 +12,7 @@ import { types } from 'node:util';
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { delayNameOf, isAssign } from './actions.ts';
+import { delayNameOf, isAssign, isEnqueue } from './actions.ts';
 import { copyOf } from './initial-context.ts';
 import { guardsIn } from './logic.ts';
 import { edgesOf, statesOf } from './machines.ts';
@@ -184,6 +184,5 @@ function isCallback(value: unknown): value is Callback {
 }
 
 function isBuiltIn(action: unknown): action is BuiltIn {
-  const isEnqueue = fieldsOf(action).type === 'xstate.enqueueActions';
-  return isCallback(action) && 'resolve' in action && (isEnqueue || isAssign(action));
+  return isCallback(action) && 'resolve' in action && (isEnqueue(action) || isAssign(action));
 }

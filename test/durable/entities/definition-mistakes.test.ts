@@ -1,6 +1,6 @@
 /** Delays that are not numbers, and invokes that share an id. XState accepts both. */
 import { expect, test } from 'vitest';
-import { createMachine, enqueueActions } from 'xstate';
+import { createMachine, enqueueActions, log } from 'xstate';
 import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { runEntity } from '../../../src/machine.ts';
 import { after, kindOf, raised } from './definition-mistakes.fixtures.ts';
@@ -22,6 +22,7 @@ test.each([
   ['two regions', { type: 'parallel', states: { a: { invoke }, b: { invoke } } }, {}, "the id 'n'"],
   ['a state and its child', { invoke, initial: 'a', states: { a: { invoke } } }, {}, "the id 'n'"],
   ['one state', { invoke: [invoke, invoke] }, {}, "state 'posts' has two invokes with the id 'n'"],
+  ['an async enqueueActions', { entry: enqueueActions(async () => {}) }, {}, 'an async callback'],
   ['an invoke of a final state', ending({ invoke }), {}, "final state 'posts.b' has an invoke"],
 ])('defineKind throws for the mistake in %s', (_, config, delays, text) => {
   expect(() => kindOf(config, delays)).toThrow(text);
@@ -40,8 +41,8 @@ test.each([
   expect(kindOf(config, delays).name).toBe('posts');
 });
 
-test('`check` warns of an async enqueueActions, which fails only when it runs', async () => {
-  const kind = kindOf({ on: { go: { actions: enqueueActions(async () => {}) } } });
+test('`check` only warns of a `log` with an async callback, which does no harm', async () => {
+  const kind = kindOf({ on: { go: { actions: log(async () => {}) } } });
   expect(await check(kind, { store: memoryStore() })).toMatchObject({
     ok: true,
     warnings: [{ reason: 'async_function', name: 'posts', count: 0 }],

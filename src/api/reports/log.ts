@@ -250,10 +250,9 @@ function haltRemedy(
   succeededSteps?: readonly string[],
 ): string {
   if (UnreadableRecordError.is(error) || PoisonError.is(error)) return error.hint;
+  const hint = ClusterError.is(error) && !error.message.includes(error.hint) ? error.hint : '';
   const remedies =
-    atMostOnceSteps.length > 0
-      ? [repetitionWarning(atMostOnceSteps)]
-      : [hintOf(error), HALT_REMEDY];
+    atMostOnceSteps.length > 0 ? [repetitionWarning(atMostOnceSteps)] : [hint, HALT_REMEDY];
   const kept =
     succeededSteps && `The output of ${namedSteps(succeededSteps)} is kept. ${OUTPUTS_REMEDY}`;
   return [...remedies, kept].join(' ').trim();

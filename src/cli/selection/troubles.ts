@@ -20,6 +20,7 @@ import {
 import { TERMINAL } from '../../operations/diagnosis/wording.ts';
 import { outputChoiceLines } from '../../operations/interventions.ts';
 import { type MachineTotal, unservedOf } from '../../operations/inventory/totals.ts';
+import { typableCause } from '../../operations/selection.ts';
 import { quoted } from '../../support/shell.ts';
 import { kindOfMachine } from '../call/kind-names.ts';
 import { GroupedError } from '../terminal/failures.ts';
@@ -199,7 +200,7 @@ function sharedLines(halt: SharedHalt, sampled: SampledCauses): readonly string[
 
 function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {
   const lines = causes.map(({ text, count, keys: [key] }) => {
-    return `${count.toLocaleString('en')} by: ${text} (${count > 1 ? 'such as ' : ''}${kind}/${key})`;
+    return `${count.toLocaleString('en')} by: ${typableCause(text)} (${count > 1 ? 'such as ' : ''}${kind}/${key})`;
   });
   // The nodes group a limited number of errors, and the rest may have quite another cause.
   const rest = all - causes.reduce((sum, { count }) => sum + count, 0);

@@ -158,7 +158,7 @@ export const ABANDONED_REMEDY =
   'A retry would halt again, because the awaited entity has been deleted. Use `resolve` to give each invocation the outcome that it should have had.';
 
 export function sharedHaltWording({ text, count }: SharedHalt, to: Audience): Wording {
-  const title = `${number(count)} halted by: ${to.quote(text)}`;
+  const title = `${number(count)} halted by: ${to.quote(typableCause(text))}`;
   const remedy = isAbandonment(text) ? ABANDONED_REMEDY : retryRemedy(causeFilter(text), to);
   return { title, evidence: [], remedy };
 }

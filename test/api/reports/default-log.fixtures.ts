@@ -32,7 +32,11 @@ const order: AnyStateMachine = setup({
       timeoutMs: 1_000,
     }),
   },
-  actions: { mail: async () => {}, text: async () => {} },
+  actions: {
+    mail: async () => {},
+    text: async () => {},
+    mark: ({ context }) => Object.assign(context, { isMarked: true }),
+  },
 }).createMachine({
   initial: 'open',
   states: {
@@ -46,6 +50,7 @@ const order: AnyStateMachine = setup({
         parse: 'parsing',
         mail: { actions: 'mail' },
         text: { actions: 'text' },
+        mark: { actions: 'mark' },
         bad: { actions: assign(() => JSON.parse('')) },
         sign: { actions: assign(({ event }) => refuse(`${event.user.password} is too short`)) },
       },

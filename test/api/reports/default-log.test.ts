@@ -14,6 +14,15 @@ describe('a node without a `logger` prints one line with the cause and the remed
     ]);
   });
 
+  test('when the error of a halt contains its own remedy, which is not repeated', async () => {
+    const { lines, send } = await shop();
+    await send(['orders/o-1'], { type: 'mark' });
+    expect(lines.join().match(/ENTITY_HALTED|Make the change with assign/g)).toEqual([
+      'ENTITY_HALTED',
+      'Make the change with assign',
+    ]);
+  });
+
   test.for([
     ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.fixtures\.ts:\d+:\d+\)$/],
     ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.fixtures\.ts:\d+:\d+\)$/],

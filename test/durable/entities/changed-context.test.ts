@@ -56,6 +56,29 @@ test.each<[string, Change]>([
   },
 );
 
+test('after the action has become an assign, `repair` stores the lost change and resumes the entity', async () => {
+  const kindWith = (sell: unknown) =>
+    defineKind({
+      name: 'shows',
+      machine: createMachine(
+        { context: { seats: 13 }, on: { go: { actions: 'sell' } } },
+        { actions: { sell: sell as never } },
+      ),
+    });
+  const kind = kindWith(({ context }: { context: { seats: number } }) => context.seats--);
+  const site = await KindNode.start([kind]);
+  await site.create(kind, 's');
+  await site.ask(kind, 's', 'go');
+  expect((await site.snapshot(kind, 's')).halted).toContain('but `repair` can');
+  site.kinds = [kindWith(assign(({ context }) => ({ seats: context.seats - 1 })))];
+  await site.crash();
+  await site.run(site.of(kind).repair('s', { seats: 12 }));
+  await site.ask(kind, 's', 'go');
+  const { halted, context } = await site.snapshot(kind, 's');
+  expect([halted, context]).toEqual([undefined, { seats: 11 }]);
+  expect(site.troubles).toEqual([expect.stringContaining("skips its pending action 'sell'")]);
+});
+
 test('an action that only sorts an array causes a warning', async () => {
   const { halted, troubles } = await after(({ bids }) => bids.sort((a, b) => a.cents - b.cents));
   expect(halted ?? null).toBe(null);

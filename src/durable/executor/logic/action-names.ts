@@ -61,6 +61,8 @@ export interface ActionMatch {
    * then be a different action that a new version has put in that position.
    */
   readonly isByPosition: boolean;
+  /** True if the name now belongs to one of XState's own actions, which only a transition runs. */
+  readonly isBuiltIn?: boolean;
 }
 
 /**
@@ -174,7 +176,7 @@ export class ActionNames {
       const change = changeBy(call, info.context);
       if (change === 'unchanged') return;
       const what = `The action ${labelOf(exec, name)} changes the context in place, but runs after the state is stored`;
-      if (change === 'changed') throw new NotDurableError(what, 'Make the change with assign().');
+      if (change === 'changed') throw new NotDurableError(what, LOST_CHANGE);
       this.warnOnce(host, what, 'Sort or reverse a copy of the array.');
     };
     const store = (): StoredAction | null => {
@@ -236,6 +238,9 @@ function labelOf(exec: Exec, name: string | undefined): string {
   return `\`${String(exec).replace(/\s+/g, ' ').slice(0, SHOWN_CHARS).toWellFormed()}\``;
 }
 
+const LOST_CHANGE =
+  'Make the change with assign(). A retry does not restore the change that was lost, but `repair` can.';
+
 /** An action from `setup({ actions })`, or one that is written inline in a state. */
 type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAction;
 
@@ -277,7 +282,8 @@ function matchIn(
   //   none, and earlier releases stored none for inline actions either.
   // - An action in `setup` has exactly this name.
   if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
-    return exact && { name, signature: exact.signature, isByPosition: false };
+    const isBuiltIn = exact !== undefined && 'resolve' in exact.exec;
+    return exact && { name, signature: exact.signature, isByPosition: false, isBuiltIn };
   }
   const stateOf = (each: string) => each.replace(/:\d+:\w+$/, '');
   const inState = [...all.values()]

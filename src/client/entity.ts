@@ -213,9 +213,9 @@ export function entityOf(
     options?: SendOptions<object>,
     known = ASK_OPTIONS,
   ): Promise<unknown> {
-    // Accept `null` as options too. Destructuring it would throw outside the `try` block that
-    // reports failures, and `send` would swallow that error.
-    const { once, merge, timeoutMs = server.timeoutMs } = options ?? {};
+    const mistake = wrongOption(options, known);
+    // Neither wrong options nor `null` may be used outside the `try` block that reports failures.
+    const { once, merge, timeoutMs = server.timeoutMs } = (!mistake && options) || {};
     const { login } = server;
     const { signal, renew, end } = deadline(server.clock, timeoutMs);
     let endsAt = server.clock.wallNow() + timeoutMs;
@@ -224,7 +224,6 @@ export function entityOf(
     const others = () => parts.pending.filter((each) => each !== event);
     try {
       const body = { kind, key, once: once ?? server.random.bytes(16).join('-'), ...copyOf(given) };
-      const mistake = wrongOption(options, known);
       if (mistake) throw badRequest(mistake);
       // Never merge an event for which the page has passed its own idempotency key (`once`),
       // because that key stands for the event's exact content.

@@ -1,4 +1,4 @@
-/** All that the client takes from its runtime: time, randomness, a console, and the page. */
+/** All that the client takes from its runtime: time, randomness, and the page. */
 
 import type { Clock, Random } from '../ports.ts';
 import { CLIENT } from './limits.ts';

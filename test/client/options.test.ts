@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import type { Handler } from '../../src/web/index.ts';
 
@@ -54,4 +54,11 @@ test('valid, undefined and null options are accepted', async () => {
   expect(await call('ask', { once: 'a', timeoutMs: 1_000 })).toBe(7);
   await call('create', null);
   expect(page.requests).toBe(2);
+});
+
+test('a `timeoutMs` of the wrong type never reaches a timer', async () => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  onTestFinished(() => timers.mockRestore());
+  await expect(openPage({}).call('ask', { timeoutMs: '5s' })).rejects.toThrow();
+  expect(timers.mock.calls.filter(([, delayMs]) => Number.isNaN(delayMs))).toEqual([]);
 });

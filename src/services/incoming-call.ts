@@ -88,6 +88,15 @@ export class IncomingCall implements TimedCall, StreamedCall {
     return this.isStream && isEndless(this.timeoutMs);
   }
 
+  /**
+   * Whether a stop ends it at once. A stopping node ends its own endless streams as their reader,
+   * once no HTTP request may need them.
+   */
+  get endsAtStop(): boolean {
+    const { drain, self } = this.#host.node;
+    return this.isEndless && !(drain.hasBegun && this.#replyTo.from === self.id);
+  }
+
   get bytes(): number {
     return this.#replyTo.bytes;
   }

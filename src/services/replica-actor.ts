@@ -127,7 +127,7 @@ export class ReplicaActor implements LocalActor, CallHost {
 
   beginStop(): void {
     this.#waiting.beginStop();
-    for (const call of this.#running.all) if (call.isEndless) call.cutOff();
+    for (const call of this.#running.all) if (call.endsAtStop) call.cutOff();
   }
 
   handBack(): void {

@@ -201,7 +201,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     const route = node === undefined ? new GroupRoute(run, group, by, health) : undefined;
     let replica = route
       ? route.choose()
-      : groups.members(serviceGroup(this.name)).find(({ nodeId }) => nodeId === node);
+      : callableIn(run.node, serviceGroup(this.name)).find(({ nodeId }) => nodeId === node);
     const isKnown = route ? replica !== undefined : groups.members(group).length > 0;
     const measured = counters.probe?.calling?.(this.name, method, isKnown);
     if (!replica) {
@@ -282,7 +282,7 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     await actors.whenStarted();
     const node = actors.running();
     const { clock } = node.ports;
-    const isServed = () => node.directory.groups.members(group).length > 0;
+    const isServed = () => callableIn(node, group).length > 0;
     if (isServed()) return;
     const cleanups: (() => void)[] = [];
     const isFound = await new Promise<boolean>((resolve) => {
@@ -317,4 +317,13 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     if (this.#groups.size < MAX_CACHED_GROUPS) this.#groups.set(method, group);
     return group;
   }
+}
+
+/** The members of a group. A stopping node can still call its own, which have left the group. */
+function callableIn({ directory }: ActorNode, group: string): readonly Ref[] {
+  const [members, former] = [
+    directory.groups.members(group),
+    directory.formerGroups.members(group),
+  ];
+  return former.length === 0 ? members : [...members, ...former];
 }

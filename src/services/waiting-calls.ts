@@ -54,7 +54,7 @@ export class WaitingCalls {
 
   enter(call: IncomingCall, asks: IncomingAsks): void {
     const { slots } = call.method;
-    if (this.#isStopping && call.isEndless) return call.refuse('no_actor');
+    if (this.#isStopping && call.endsAtStop) return call.refuse('no_actor');
     // With a slot that has become free, this call would overtake those that were handed back.
     const mustFollow = this.#isStopping && this.#handedBack.has(asks) && this.#canMove(call);
     if (!slots || (!mustFollow && slots.take())) {
@@ -110,7 +110,7 @@ export class WaitingCalls {
       const { call, asks } = waiting;
       const isMovable = call.method.slots !== undefined && this.#canMove(call);
       if (isMovable) this.#handedBack.add(asks);
-      if (isMovable || call.isEndless) waiting.refuse('no_actor');
+      if (isMovable || call.endsAtStop) waiting.refuse('no_actor');
     }
   }
 

@@ -252,21 +252,28 @@ export class MovePeer implements Target {
    * requests and replies.
    */
   #flush(): void {
-    const { codec, from, maxBytes } = this.#host;
-    for (let [message] = this.#queue; message; [message] = this.#queue) {
-      const { outbox } = this.association;
-      if (outbox === null) return;
-      if (outbox.isBusy) return this.#retry.plan();
-      const next = message.type === 'state' ? partOf(message, this.#sentBytes) : message;
-      if (next.type === 'part') this.#sentBytes += next.bytes.length;
-      else this.#dequeue(message);
-      try {
-        const bytes = codec.write(next, SHARDING.maxPayloadBytes);
-        sendData(this, bytes, maxBytes, (ahead, last) => [KIND.move, from, last, ahead], false);
-      } catch {
-        this.#dequeue(message);
-        this.#drop(message);
+    for (const message of this.#queue) {
+      while (this.#queue.has(message)) {
+        const { outbox } = this.association;
+        if (outbox === null) return;
+        if (outbox.isBusy) return this.#retry.plan();
+        this.#sendNextPart(message);
       }
+    }
+  }
+
+  /** Only a large state has several parts. The message leaves the queue with its last one. */
+  #sendNextPart(message: MoveMessage): void {
+    const { codec, from, maxBytes } = this.#host;
+    const next = message.type === 'state' ? partOf(message, this.#sentBytes) : message;
+    if (next.type === 'part') this.#sentBytes += next.bytes.length;
+    else this.#dequeue(message);
+    try {
+      const bytes = codec.write(next, SHARDING.maxPayloadBytes);
+      sendData(this, bytes, maxBytes, (ahead, last) => [KIND.move, from, last, ahead], false);
+    } catch {
+      this.#dequeue(message);
+      this.#drop(message);
     }
   }
 

@@ -3,8 +3,7 @@
  * amount (the step). That growth comes mostly from the byte arrays of large messages.
  *
  * Their bytes do not fill the young generation. So V8 lets 32 MB or more of dead arrays pile up,
- * and then often runs a full garbage collection, in Node.js 24 always. A young collection is much
- * faster.
+ * and then often runs a full garbage collection. A young collection is much faster.
  *
  * An array that survives two collections is promoted to the old generation, and only a full
  * collection frees it. So the step grows while arrays survive.

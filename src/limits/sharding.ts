@@ -28,11 +28,14 @@ export const SHARDING = {
    * refused immediately.
    */
   maxWaitingRequests: 10_000,
-  /** While this many messages wait for a handler, `notify` throws on the nodes that send them. */
+  /**
+   * While this many messages wait for a handler, `notify` throws on the nodes that send them. A
+   * memory or a NATS transport cannot pause its senders, and refuses further messages instead.
+   */
   backedUpNotifies: 50_000,
   /**
-   * The maximum number of waiting messages of `notify`, which is more than a full send queue holds.
-   * Their sender learns of a refusal only later, so a burst that it has accepted must fit.
+   * The maximum number of waiting messages of `notify` in a mesh transport. Their sender learns of
+   * a refusal only later, so this is more than its full send queue holds.
    */
   maxWaitingNotifies: 1_000_000,
   /**

@@ -51,7 +51,8 @@ export interface TransportOptions {
   /**
    * Maximum number of requests queued for a free handler or behind an earlier request of the same
    * key (`serial: true`). Further requests fail with `ShardOverloadedError`. Default 10,000.
-   * Unless you set it, only `maxWaitingBytes` limits the messages of `notify`.
+   * Unless you set it, the messages of `notify` have a higher limit of their own, which is 50,000
+   * with a memory or a NATS transport.
    *
    * All keys share this limit, so one busy key with `serial: true` can use it up. If handlers call
    * each other, keep it well below `maxPendingRequests`, and set `serial: true` on any
@@ -113,6 +114,7 @@ export class CarriedTransport implements Transport {
       maxConcurrentPerShard: limitOption(options, 'maxConcurrentPerShard', SHARDING),
       maxWaitingRequests: limitOption(options, 'maxWaitingRequests', SHARDING),
       countsNotifies: options.maxWaitingRequests !== undefined,
+      pausesSenders: carrier.pausesSenders === true,
       maxWaitingBytes: limitOption(options, 'maxWaitingBytes', SHARDING),
       handlerTimeoutMs: timeOption(options, 'handlerTimeoutMs', SHARDING),
     });

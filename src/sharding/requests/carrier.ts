@@ -98,6 +98,8 @@ export interface Carrier {
   readonly inventory?: Inventory | null;
   /** Measures requests, and follows their traces. Null or missing without telemetry. */
   readonly probe?: Probe | null;
+  /** Whether `notify` throws on its senders while many messages wait here. @internal */
+  readonly pausesSenders?: boolean;
   /** Called once, before every other method. */
   open(answered: OnAnswer, lost: OnLost): void;
   /**

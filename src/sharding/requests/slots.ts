@@ -12,6 +12,8 @@ export interface SlotLimits {
   readonly maxWaitingBytes: number;
   /** Whether `maxWaitingRequests` also refuses one-way messages. */
   readonly countsNotifies?: boolean;
+  /** Whether the senders of one-way messages pause while `isBackedUp`. */
+  readonly pausesSenders?: boolean;
 }
 
 /** The work of one request. */
@@ -192,11 +194,13 @@ export class Slots<T extends Worker> {
   }
 
   #canWait({ bytes, isNotify }: T): boolean {
-    const { countsNotifies, maxWaitingRequests, maxWaitingBytes } = this.#limits;
+    const { countsNotifies, pausesSenders, maxWaitingRequests, maxWaitingBytes } = this.#limits;
     const count = this.waiting.size + this.parked.size;
+    // Senders that never pause would fill the room for bursts, which takes almost 1 GB of memory.
+    const maxNotifies = pausesSenders ? SHARDING.maxWaitingNotifies : SHARDING.backedUpNotifies;
     const isFull =
       isNotify && !countsNotifies
-        ? count >= SHARDING.maxWaitingNotifies
+        ? count >= maxNotifies
         : count - this.#waitingNotifies >= maxWaitingRequests;
     if (isFull) return false;
     return this.#waitingBytes + bytes <= maxWaitingBytes;

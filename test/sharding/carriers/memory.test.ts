@@ -132,3 +132,19 @@ test.each<readonly [TransportOptions, string]>([
 ])('the options %o are refused', (options, reason) => {
   expect(() => memoryTransport(options)).toThrow(expect.objectContaining({ reason }));
 });
+
+test('a transport that cannot pause its senders keeps at most 50,000 waiting notifies', async () => {
+  const clock = new PatientClock();
+  const transport = memoryTransport({ clock, maxConcurrentHandlers: 1 });
+  await transport.subscribeShard(7, () => new Promise<undefined>(() => {}));
+  let failures = 0;
+  transport.onNotifyFailure(() => {
+    failures += 1;
+  });
+  for (let count = 1; count <= 50_011; count += 1) {
+    transport.notify(new Envelope({ shard: 7, type: 'x' }));
+    if (count % 10_000 === 0) await clock.quiet();
+  }
+  await clock.quiet();
+  expect(failures).toBe(10);
+});

@@ -1,7 +1,8 @@
 /** Finds the part that makes a value too large for its store. */
 import { isError } from '../errors/short-text.ts';
+import { isPlain } from '../fields.ts';
 import { plainFieldsOf } from './error-fields.ts';
-import { isPlain, join, type Part, type PayloadFault, partsOf, stepTo } from './payload-fault.ts';
+import { join, type Part, type PayloadFault, partsOf, stepTo } from './payload-fault.ts';
 import { isBytes } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
 import type { SizeLimits } from './writer.ts';

@@ -73,20 +73,18 @@ export function checkKey(key: string): string {
 }
 
 export function textAt(bytes: Buffer, view: DataView, from: number, length: number): string {
-  return length > SHORT_TEXT ? utf8At(bytes, from, length) : TEXTS.at(bytes, view, from, length);
+  return length > SHORT_TEXT
+    ? bytes.toString('utf8', from, from + length)
+    : TEXTS.at(bytes, view, from, length);
 }
 
 function newText(bytes: Buffer, from: number, length: number): string {
-  if (length > SHORT_TEXT) return utf8At(bytes, from, length);
+  if (length > SHORT_TEXT) return bytes.toString('utf8', from, from + length);
   const codes = SCRATCH[length] ?? [];
   for (let i = 0; i < length; i += 1) {
     const code = bytes[from + i] ?? 0;
-    if (code >= 0x80) return utf8At(bytes, from, length);
+    if (code >= 0x80) return bytes.toString('utf8', from, from + length);
     codes[i] = code;
   }
   return String.fromCharCode.apply(String, codes);
-}
-
-function utf8At(bytes: Buffer, from: number, length: number): string {
-  return bytes.toString('utf8', from, from + length);
 }

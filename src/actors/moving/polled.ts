@@ -1,5 +1,6 @@
 import { MOVES } from '../../limits/moves.ts';
 import type { Clock } from '../../ports.ts';
+import { pause } from '../../support/timers.ts';
 
 /**
  * Resolves when the condition holds, or after `limitMs`. Machines rarely move between nodes, so a
@@ -7,7 +8,5 @@ import type { Clock } from '../../ports.ts';
  */
 export async function polled(isDone: () => boolean, limitMs: number, clock: Clock): Promise<void> {
   const deadline = clock.now() + limitMs;
-  while (!isDone() && clock.now() < deadline) {
-    await new Promise<void>((resolve) => clock.setTimeout(resolve, MOVES.pollMs));
-  }
+  while (!isDone() && clock.now() < deadline) await pause(clock, MOVES.pollMs);
 }

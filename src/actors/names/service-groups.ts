@@ -1,7 +1,7 @@
 /**
  * The groups behind services. A replica is one actor, which joins the group of its service and the
- * group of each of its methods. The
- * names are exchanged between nodes, so their form must never change.
+ * group of each of its methods. The names are exchanged between nodes, so their form must never
+ * change.
  */
 import type { Ref } from '../refs/ref.ts';
 

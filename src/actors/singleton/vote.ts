@@ -6,6 +6,7 @@
 import * as v from 'valibot';
 import { MOVES } from '../../limits/moves.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import { pause } from '../../support/timers.ts';
 import type { Association } from '../association/association.ts';
 import type { SavedState } from '../moving/state-codec.ts';
 import type { SingletonHost } from './singleton-host.ts';
@@ -72,7 +73,7 @@ async function verdictOf(
     if (claimants.length > 0)
       return state ? { state: { bytes: state.bytes, savedAt: clock.now() - state.ageMs } } : {};
     // The announcement of this node's claim has not arrived there yet.
-    await new Promise<void>((resolve) => clock.setTimeout(resolve, MOVES.pollMs));
+    await pause(clock, MOVES.pollMs);
   }
   return null;
 }

@@ -1,6 +1,6 @@
 /** Delays that are not numbers, and invokes that share an id. XState accepts both. */
 import { expect, test } from 'vitest';
-import { createMachine, enqueueActions, log } from 'xstate';
+import { createMachine, log } from 'xstate';
 import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
 import { runEntity } from '../../../src/machine.ts';
 import { after, kindOf, raised } from './definition-mistakes.fixtures.ts';
@@ -22,7 +22,6 @@ test.each([
   ['two regions', { type: 'parallel', states: { a: { invoke }, b: { invoke } } }, {}, "the id 'n'"],
   ['a state and its child', { invoke, initial: 'a', states: { a: { invoke } } }, {}, "the id 'n'"],
   ['one state', { invoke: [invoke, invoke] }, {}, "state 'posts' has two invokes with the id 'n'"],
-  ['an async enqueueActions', { entry: enqueueActions(async () => {}) }, {}, 'an async callback'],
   ['an invoke of a final state', ending({ invoke }), {}, "final state 'posts.b' has an invoke"],
 ])('defineKind throws for the mistake in %s', (_, config, delays, text) => {
   expect(() => kindOf(config, delays)).toThrow(text);

@@ -242,6 +242,7 @@ describe('an async function', () => {
     ['a named guard', { guard: { type: 'may' } }, may],
     ['an operand', { guard: 'all' }, { guards: { may: later, all: and([not('may')]) } }],
     ['a named assign', { actions: 'save' }, save],
+    ['an enqueueActions', { actions: enqueueActions(later) }, {}],
     ['a property of assign', { actions: assign({ n: later }) }, {}],
   ])('as %s fails the definition', (_, go, parts) => {
     expect(() => kindOf('k', chart({ on: { go } }, parts))).toThrow('remove `async`');
@@ -250,7 +251,7 @@ describe('an async function', () => {
   test.each<[string, object, object, number]>([
     ['an unused guard', {}, may, 1],
     ['an unused assign', {}, save, 1],
-    ['other callbacks', { actions: [enqueueActions(later), raise(later)] }, {}, 2],
+    ['another callback', { actions: raise(later) }, {}, 1],
     ['an ordinary action', { actions: later }, {}, 0],
   ])('as %s gives the expected warnings of `check`', async (_, go, parts, count) => {
     const { ok, warnings } = await check(kindOf('k', chart({ on: { go } }, parts)), {

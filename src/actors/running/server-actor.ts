@@ -183,6 +183,8 @@ export class ServerActor implements LocalActor, Terminable {
   #end(reason: EndReason, error?: unknown, message?: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    // A stop of the node must not wait for messages that will never be handled.
+    this.#unfinishedSends = 0;
     this.#finish(reason, error);
     this.#host.ended(reason, error, message);
   }

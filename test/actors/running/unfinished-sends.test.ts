@@ -39,3 +39,42 @@ test('a handler that has rejected, or that finishes during the stop, causes no w
   await sim.settle(Promise.all([worker.ask(200), sim.node('n1').cluster.stop()]));
   expect(warnings).toEqual([]);
 });
+
+test('a stop does not wait for the messages of a server that fails meanwhile', async () => {
+  const { sim, warnings, actorsOf } = await services({ nodes: 1 });
+  const handleCast = async () => {
+    await sleep(sim.node('n1'), 200);
+    throw new Error('no mail server');
+  };
+  actorsOf('n1').behaviors.register('mails', {
+    init: () => 0,
+    handleCall: () => [0, 0],
+    handleCast,
+  });
+  const ref = await sim.settle(actorsOf('n1').spawn('mails'));
+  for (const mail of ['first', 'second']) ref.send(mail);
+  await sim.advance(50);
+  expect(await timeOf(sim, sim.node('n1').cluster.stop())).toBeLessThan(200);
+  expect(warnings).toEqual([]);
+});
+
+test.each([
+  [2, []],
+  [6, [expect.stringContaining('the singleton "mails" has stopped before it had handled all')]],
+])(
+  'a singleton with %i sent messages of 500 ms warns only if its stop drops some',
+  async (count, wanted) => {
+    const { sim, warnings, actorsOf } = await services({ nodes: 2 });
+    const handleCast = () => sleep(sim.node('n1'), 500);
+    const server = { init: () => {}, handleCall: () => [0, undefined] as const, handleCast };
+    for (const name of ['n1', 'n2']) {
+      actorsOf(name).behaviors.register('mails', server);
+      await sim.settle(actorsOf(name).singleton('mails'));
+      await sim.advance(3_000);
+    }
+    for (let mail = 0; mail < count; mail += 1) actorsOf('n1').names().get('mails')?.send(mail);
+    await sim.advance(50);
+    expect(await timeOf(sim, sim.node('n1').cluster.stop())).toBeLessThan(2_000);
+    expect(warnings).toEqual(wanted);
+  },
+);

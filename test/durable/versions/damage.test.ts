@@ -131,6 +131,14 @@ describe('a migration of the context', () => {
     expect([report.ok, linesOf(report)]).toEqual([false, [`threw ${name}: a`]]);
   });
 
+  test('that produces both NaN and undefined has both fields named by `check`', async () => {
+    const misspelt = (old: Old) => ({ shipTo: old.adress, cents: Number(old.euro) * 100 });
+    expect(linesOf(await checked({ address: 'Long Lane 1', euros: 42 }, misspelt))).toEqual([
+      'lost_value context.shipTo: a',
+      'threw context.cents: a',
+    ]);
+  });
+
   test('that computes NaN leaves the record as it is, and a deploy of the correction clears the idle entity', async () => {
     const inCents = (field: string) =>
       kindOf('k', chart({}), {

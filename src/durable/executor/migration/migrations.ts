@@ -125,7 +125,6 @@ export function migratedState(
 ) {
   let { value, context } = stored;
   let leaves = leavesOf(value);
-  const checkValues = stages.some(convertsContext) ? watchInvalidValues(context, 'context') : null;
   for (const stage of stages) {
     const { from, names, change } = stage;
     observer?.add(context);
@@ -144,7 +143,6 @@ export function migratedState(
     leaves = leavesOf(value);
   }
   observer?.add(context);
-  checkValues?.(context);
   return { value, context, leaves };
 }
 

@@ -17,7 +17,7 @@ const PROGRAM = `
   import * as durable from 'chartmesh/durable';
   import pg from 'pg';
   import { createMachine, fromTransition, createActor } from 'xstate';
-  const [options, port, mode] = process.argv.slice(1);
+  const [options, port, mode, build] = process.argv.slice(1);
   const charge = () => {
     console.log('charge');
     if (mode === 'crash') process.exit();
@@ -34,10 +34,10 @@ const PROGRAM = `
     : durable.postgresStore(new pg.Pool({ ...place, allowExitOnIdle: true }));
   await Cluster.start({ nodeName: 'shop', host: '127.0.0.1', port: Number(port) });
   const kind = { name: 'orders', machine, input: (key) => ({ key }) };
-  // Release 0.1.0-b has no defineKind.
-  const orders = durable.defineKind
-    ? durable.entities(Cluster, durable.defineKind(kind), { store })
-    : durable.entities(Cluster, { ...kind, store });
+  // The releases before 0.2.0 take the store beside the name of the kind.
+  const orders = build.startsWith('0.1.0')
+    ? durable.entities(Cluster, { ...kind, store })
+    : durable.entities(Cluster, durable.defineKind(kind), { store });
   const order = orders.get('o-1');
   const replyTo = Cluster.actors.expose(createActor(fromTransition(() => null, null)).start());
   if (mode === 'crash') order.send({ type: 'pay', replyTo });
@@ -51,7 +51,7 @@ describeDeploys('inline actions that a crash has left pending', '0.1.0-b', (from
     test('run again, and the entity answers', async () => {
       const [place, port] = [JSON.stringify((await openCluster()).store), await freePort()];
       const run = async (build: Build, mode: string) => {
-        const args = ['--input-type=module', '-e', PROGRAM, place, `${port}`, mode];
+        const args = ['--input-type=module', '-e', PROGRAM, place, `${port}`, mode, build];
         const program = new Program(args, { cwd: folderOf(build) });
         onTestFinished(() => program.dispose());
         expect(await program.exit(), program.log).toBe(0);

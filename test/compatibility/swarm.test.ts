@@ -28,10 +28,11 @@ async function swarm(build: Build, ...args: string[]) {
 
 describeRelease(OLD, 'the randomized test campaign `swarm`, run against release', () => {
   test.each([
-    ['41', 'a resumed job runs a second time'],
-    ['43', 'jobs wait beside an idle worker'],
-  ])('seed %s finds the known bug that %s, and passes on today’s build', async (seed, rule) => {
-    expect(await swarm(OLD, '--seeds', seed)).toMatchObject({ status: 1, verdicts: [rule] });
+    ['41', ['a resumed job runs a second time']],
+    // That release also gave a step less time in a stop than the manual now promises.
+    ['43', ['jobs wait beside an idle worker', 'a call is aborted as hand_over without a fault']],
+  ])('seed %s finds the known bugs %j, and passes on today’s build', async (seed, verdicts) => {
+    expect(await swarm(OLD, '--seeds', seed)).toMatchObject({ status: 1, verdicts });
     expect(await swarm('today', '--seeds', seed)).toMatchObject({
       status: 0,
       verdicts: ['passed'],

@@ -9,6 +9,7 @@ test.each([
   ['long-calls', 'nodes stop keeping their shares beside a worker with long calls'],
   ['long-calls-in-parallel', 'nodes stop keeping their shares beside long parallel steps'],
   ['slow-store', 'a steady service waits longer, but keeps up, if the store is slow'],
+  ['crowded-kind', 'the console reports the calls that time out under maxAwake'],
 ])('the plan %s breaks no rule, although %s', async (name) => {
   const args = ['--plan', `${FOLDER}plans/${name}.json`];
   const program = new Program(['--expose-gc', `${FOLDER}run.mjs`, ...args]);

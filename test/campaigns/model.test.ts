@@ -11,3 +11,6 @@ test.for([500_004, 103_000_010])(
   'with seed %i, a job from before the backlog counts towards the share of its node',
   (seed) => expectGoals('model/run.mjs', ['--seeds', `${seed}`, '--shares-only']),
 );
+
+test('a burst of posts may outlast the default timeout while a slow store completes them in turn', () =>
+  expectGoals('model/run.mjs', ['--seeds', '200000033']));

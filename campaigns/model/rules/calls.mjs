@@ -19,7 +19,8 @@ export function judgeCall(facts, call) {
     }
     return;
   }
-  if (endedAt > at + TIMEOUT_MS + WAY_MS && !weather.hasFault(at, endedAt, ['freeze'])) {
+  const limit = timeoutStart(history, call) + TIMEOUT_MS + WAY_MS;
+  if (endedAt > limit && !weather.hasFault(at, endedAt, ['freeze'])) {
     find('stalling', 'a call outlasted its time limit', what);
   }
   if (how === 'ask') return judgeAsk(facts, call);
@@ -27,6 +28,18 @@ export function judgeCall(facts, call) {
   if (isExcused(weather, history, call)) return;
   if (how === 'snapshot' && isTooLarge(history, call)) return;
   find(kindOf(error), `a ${how} failed without a cause`, what);
+}
+
+/**
+ * The default timeout of a queued post restarts whenever a post ahead of it succeeds
+ * (docs/reference/entity-methods.md).
+ */
+function timeoutStart({ calls }, { how, at, endedAt, number, process }) {
+  if (how !== 'post') return at;
+  const successes = calls
+    .filter((each) => each.how === 'post' && each.process === process && each.number < number)
+    .filter((each) => each.error === undefined && each.endedAt <= endedAt);
+  return Math.max(at, ...successes.map((each) => each.endedAt));
 }
 
 function isExcused(weather, { entity }, { at, endedAt, error }) {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { blake2b } from '@noble/hashes/blake2.js';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest';
+import { freePort } from '../../harness/free-port.mjs';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { type ClusterConfig, NodeId } from '../../src/index.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
@@ -17,8 +18,8 @@ type Row = Readonly<Record<string, unknown>>;
 export const SECRET = 'a secret that both builds share';
 const CONFIG = {
   clusterSecret: SECRET,
-  // Other tests use 127.0.0.1, where one of them could take the port of an ended node.
-  host: '127.0.0.66',
+  // Each test process has its own address, so that no other one takes the port of an ended node.
+  host: `127.${1 + (process.pid >> 16)}.${(process.pid >> 8) & 255}.${process.pid & 255}`,
   // A busy machine must not look like a dead node.
   heartbeatMissThreshold: 60,
 };
@@ -100,7 +101,8 @@ export class MixedCluster {
   }
 
   async #start(build: Build, config: ClusterConfig, serves: readonly KindName[]) {
-    const member = await Member.start(build, { ...CONFIG, ...config });
+    const port = config.port ?? (await freePort(CONFIG.host));
+    const member = await Member.start(build, { ...CONFIG, ...config, port });
     this.#members.push(member);
     await member.run(({ kinds }, place, names) => kinds.serve(place, names), this.#place, serves);
     return member;
@@ -137,7 +139,9 @@ export class MixedCluster {
   }
 
   async #join(build: Build, name: string, ended?: StartedMember, config?: Partial<ClusterConfig>) {
-    const { name: nodeName, port } = ended ? NodeId.components(ended.id) : { name, port: 0 };
+    const { name: nodeName, port } = ended
+      ? NodeId.components(ended.id)
+      : { name, port: await freePort(CONFIG.host) };
     const { store } = this.#place;
     const member = await Member.start(build, { ...CONFIG, nodeName, port, ...config }, store);
     this.#members.push(member);

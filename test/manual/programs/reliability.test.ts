@@ -153,6 +153,13 @@ test('the row of a campaign says "modified" if the measured code had uncommitted
   expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain('| 1.2.0, modified |');
 });
 
+test('the page explains the marks "after" and "modified" only if a row has one', () => {
+  const legend = 'A row marked "after" a version has measured a later commit';
+  expect(reliabilityPage(races)).not.toContain(legend);
+  expect(reliabilityPage(racesWith({ version: 'after 1.2.0' }))).toContain(legend);
+  expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain(legend);
+});
+
 test('a campaign that misses only a goal for speed passes, and its row shows the rounded time without the goal', () => {
   const slow = { goal: 'at most 5 s', measured: '5,437.5 ms', ok: false };
   const failed = races.map((figures) => ({

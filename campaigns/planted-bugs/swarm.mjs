@@ -154,4 +154,15 @@ export const SWARM_MUTANTS = [
     rule: 'a job is deleted before its time',
     edits: [edit('src/durable/kind.ts', 'kept(forgetAfterMs)', 'kept(forgetAfterMs / 2)')],
   },
+  {
+    name: 'an answered ask counts as a timeout',
+    rule: 'the console shows a problem',
+    edits: [
+      edit(
+        'src/durable/routing/timeout-counts.ts',
+        '(hasTimedOut ? counts.timeouts : counts.answers).add();',
+        'counts.timeouts.add();',
+      ),
+    ],
+  },
 ];

@@ -10,6 +10,8 @@ test.each([
   ['long-calls-in-parallel', 'nodes stop keeping their shares beside long parallel steps'],
   ['slow-store', 'a steady service waits longer, but keeps up, if the store is slow'],
   ['crowded-kind', 'the console reports the calls that time out under maxAwake'],
+  ['deferred-asks', 'the console reports the deferred asks that time out'],
+  ['restart-in-a-deploy', 'a restart is refused for a kept output of another version'],
 ])('the plan %s breaks no rule, although %s', async (name) => {
   const args = ['--plan', `${FOLDER}plans/${name}.json`];
   const program = new Program(['--expose-gc', `${FOLDER}run.mjs`, ...args]);

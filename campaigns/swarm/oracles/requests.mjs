@@ -8,6 +8,8 @@ import { judgeRunNow } from './run-now.mjs';
 
 const NO_ACTIVE_JOB = /finished|halted|not_found|forgotten/;
 const NO_OPEN_STEP = /finished|halted|not_found|unexpected|threw/;
+/** A restart is a retry too, so it needs the choice of `outputs` (docs/reference/repairs.md). */
+const NEEDS_CHOICE = /the kept output .* is from another version/;
 
 /** The reasons that a healthy cluster may give. Other oracles judge whether a room may be gone. */
 const REFUSALS = {
@@ -54,7 +56,8 @@ function describe({ kind, key, node, at, message, value }) {
   return `${kind}/${key} from ${node.name} at ${timeOf(at)}: ${message ?? value}`;
 }
 
-function isExcused(world, { type, kind, node, at, endedAt, reason, delivered }) {
+function isExcused(world, { type, kind, node, at, endedAt, reason, delivered, message }) {
+  if (type === 'restart' && NEEDS_CHOICE.test(message)) return true;
   const isDeferred = type === 'note' && delivered === 'yes';
   const mayWait = isDeferred || kindOf(world.plan, kind)?.options.maxAwake;
   return (

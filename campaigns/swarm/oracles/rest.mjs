@@ -27,15 +27,15 @@ export async function judgeRest(world, baseline) {
   for (const limit of await world.chartmesh.limits(world.api.cluster).list())
     if (limit.running || limit.queued) world.find('permits are left', JSON.stringify(limit));
   for (const { kind, title, detail } of await consoleProblems(world))
-    if (!PLANNED_PROBLEMS.test(kind) && !isHarsh(world) && !isCrowded(world, title))
+    if (!PLANNED_PROBLEMS.test(kind) && !isHarsh(world) && !isTrueTimeout(world, title))
       world.find('the console shows a problem', `${kind}: ${title}: ${detail}`);
   judgeHeap(world);
 }
 
-/** Under `maxAwake`, calls wait for a place, and may time out (docs/reference/kinds.md). */
-function isCrowded({ plan }, title) {
+/** The console is right to report timeouts that callers have had. requests.mjs judges each of them. */
+function isTrueTimeout({ diary }, title) {
   const [, name] = /^(\w+): \d+ of \d+ recent calls have timed out$/.exec(title) ?? [];
-  return plan.kinds.some((kind) => kind.name === name && kind.options.maxAwake !== undefined);
+  return diary.requests.some(({ kind, reason }) => name && kind === name && reason === 'timeout');
 }
 
 /** A step's input is part of its entity's state, so a retained entity retains that input. */

@@ -17,7 +17,7 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
       ...pick([[{ key, at, how: 'cancel' }], [{ key, at, how: 'cancel' }], []]),
     ];
   }).flat();
-  // These are running when a process fails, and outlast the hand-over of a deploy.
+  // These are running when a process fails or stops.
   const slow = Array.from({ length: SLOW_MAILS }, (_, index) => {
     const key = `s${index}`;
     return { key, at: atFaults()[0] - 300, how: 'create', input: { subject: key, ms: 6_000 } };

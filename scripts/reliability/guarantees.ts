@@ -335,10 +335,7 @@ limits and expect floods, start Node.js with \`--max-semi-space-size=1\`.`,
           ['load of one core', '250 addresses: of one core'],
         ],
       },
-      'hostile-insider': {
-        about: 'Members with the secret send hostile records',
-        shown: [['longest stall of a node', 'longest stall of any node']],
-      },
+      'hostile-insider': { about: 'Members with the secret send hostile records' },
       'hostile-replay': {
         about: 'Recorded sessions are replayed, mixed and reflected',
         shown: [['accepted proofs', 'proofs accepted']],

@@ -4,6 +4,8 @@ import { providerOf } from './provider.mjs';
 
 const MAILS = 12;
 const SLOW_MAILS = 3;
+/** Longer than a stop waits for an attempt, so that a deploy aborts the mail. */
+const SLOW_MS = 8_000;
 /** A deferred `cancel` fails after this time, with an error that says that it is stored. */
 const PATIENCE_MS = 300;
 
@@ -20,7 +22,7 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
   // These are running when a process fails or stops.
   const slow = Array.from({ length: SLOW_MAILS }, (_, index) => {
     const key = `s${index}`;
-    return { key, at: atFaults()[0] - 300, how: 'create', input: { subject: key, ms: 6_000 } };
+    return { key, at: atFaults()[0] - 300, how: 'create', input: { subject: key, ms: SLOW_MS } };
   });
   return [...cancelled, ...slow];
 }

@@ -21,8 +21,6 @@ const MUTANTS = [
   },
   {
     name: 'a deploy repeats an atMostOnce step',
-    // A deploy of the model kills its process before a stop would abort an attempt.
-    test: { file: 'test/durable/entities/at-most-once.test.ts', title: 'after a redeploy' },
     edits: [
       edit(
         STEP,

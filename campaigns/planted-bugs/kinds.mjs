@@ -124,6 +124,17 @@ export const KIND_MUTANTS = [
     edits: [edit(TABLES, 'if (this.#once.get(idOf(kind, key))?.has(id)) return;', '')],
   },
   {
+    name: 'inbox: the timeout of a queued post restarts although no post has succeeded',
+    rule: 'a call outlasted its time limit',
+    edits: [
+      edit(
+        'src/durable/routing/burst-deadline.ts',
+        'this.#queue?.progressAt ?? endedAt',
+        'this.#queue ? this.calledAt + DURABLE.askMs : endedAt',
+      ),
+    ],
+  },
+  {
     name: 'inbox: polling does not wake the receiver, so delivery depends on notifications',
     edits: [
       edit(

@@ -165,4 +165,15 @@ export const SWARM_MUTANTS = [
       ),
     ],
   },
+  {
+    name: 'a restart is refused for a kept output of the same version',
+    rule: 'restart fails as unexpected',
+    edits: [
+      edit(
+        'src/durable/entity/commands/chosen-outputs.ts',
+        '(kept.version === version ? [] : kept.path)',
+        'kept.path',
+      ),
+    ],
+  },
 ];

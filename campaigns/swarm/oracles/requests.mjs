@@ -57,9 +57,11 @@ function describe({ kind, key, node, at, message, value }) {
 }
 
 function isExcused(world, { type, kind, node, at, endedAt, reason, delivered, message }) {
-  if (type === 'restart' && NEEDS_CHOICE.test(message)) return true;
+  const { migration, newField, maxAwake } = kindOf(world.plan, kind)?.options ?? {};
+  const hasTwoVersions = migration !== undefined || newField === 'migration';
+  if (type === 'restart' && hasTwoVersions && NEEDS_CHOICE.test(message)) return true;
   const isDeferred = type === 'note' && delivered === 'yes';
-  const mayWait = isDeferred || kindOf(world.plan, kind)?.options.maxAwake;
+  const mayWait = isDeferred || maxAwake;
   return (
     (reason === 'timeout' && mayWait) || node.leftAt <= endedAt || isDisturbed(world, at, endedAt)
   );

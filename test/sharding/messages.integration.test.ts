@@ -136,7 +136,9 @@ describe('a scoped client', () => {
       return sent.then(() => 'sent').catch(({ code }) => code);
     };
     const outcomes = new Set<unknown>();
-    for (let levels = 500; levels < 8_000; levels += 500) outcomes.add(await send(levels));
+    // The depth at which the stack overflows depends on what V8 has optimised, so go far beyond it.
+    for (let levels = 500; levels < 200_000; levels = Math.ceil(levels * 1.25))
+      outcomes.add(await send(levels));
     expect([...outcomes]).toEqual(['sent', 'INVALID_PAYLOAD']);
   });
 

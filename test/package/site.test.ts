@@ -2,7 +2,6 @@
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { deadLinks } from '../../scripts/site/dead-links.mjs';
-import { omittedPages } from '../../scripts/site/sidebar.mjs';
 import { folderWith } from '../manual/programs/load-source.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { Program } from '../support/program.ts';
@@ -33,10 +32,6 @@ async function clippedIn(page: Page, width: number): Promise<string[]> {
   }
   return clipped.map((what) => `${page.url()} at ${width}px: ${what}`);
 }
-
-test('docs/README.md lists every page of the manual', () => {
-  expect(omittedPages(), 'list the page in docs/README.md').toEqual([]);
-});
 
 test('`deadLinks` reports links to a missing page, anchor or image', () => {
   const links = ['b/', 'b/#here', 'b/#gone', 'c.html', 'https://example.com/c.html'];

@@ -10,6 +10,7 @@ import {
   section,
   tableRows,
 } from '../../../harness/manual/markdown.ts';
+import { omittedPages } from '../../../scripts/site/sidebar.mjs';
 import { FIXED } from '../../../src/limits.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -43,6 +44,10 @@ describe.each(PAGES)('the page %s', (page) => {
     );
     expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   });
+});
+
+test('docs/README.md lists every page of the manual', () => {
+  expect(omittedPages(), 'list the page in docs/README.md').toEqual([]);
 });
 
 test('the layers in ARCHITECTURE.md include every folder of src/, and its drawing agrees with its table', () => {

@@ -1,6 +1,5 @@
 /** Implements `connect`, `disconnect`, `ping`, `roundTrip` and `health`. Every call settles. */
 import { checkAskOptions, usableSignal } from '../actors/association/deadlines.ts';
-import { onAbort } from '../actors/association/on-abort.ts';
 import {
   ClusterNotStartedError,
   ConnectError,
@@ -14,6 +13,7 @@ import { NodeId } from '../membership/node-id.ts';
 import { type Reached, reachFirst } from '../node/dialling/reach.ts';
 import type { RunningNode } from '../node/node.ts';
 import type { SocketAddress } from '../ports.ts';
+import { onAbort } from '../support/on-abort.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
 import type { Reports } from './reports/reports.ts';
 

@@ -1,7 +1,6 @@
 /** One ask to a room, from its event until its outcome. */
 
 import type { AnyActorRef } from 'xstate';
-import { onAbort } from '../actors/association/on-abort.ts';
 import { type Asker, ReplyTo } from '../actors/association/reply-to.ts';
 import { pathsBelow } from '../actors/moving/own-actors.ts';
 import { fieldAt } from '../codec/field-at.ts';
@@ -10,6 +9,7 @@ import type { AskReason, Delivered } from '../errors/actors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
+import { onAbort } from '../support/on-abort.ts';
 import { type Failure, failure, type Outcome } from './protocol.ts';
 
 /**

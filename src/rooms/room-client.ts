@@ -7,7 +7,6 @@ import type { ActorNode } from '../actors/actor-node.ts';
 import type { ActorInternals } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
-import { onAbort } from '../actors/association/on-abort.ts';
 import { copyOfMessage } from '../codec/copy.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { ROOMS } from '../limits/rooms.ts';
@@ -15,6 +14,7 @@ import { SHARDING } from '../limits/sharding.ts';
 import type { Clock } from '../ports.ts';
 import type { MeshTransport } from '../sharding/carriers/mesh.ts';
 import { Client } from '../sharding/client/client.ts';
+import { onAbort } from '../support/on-abort.ts';
 import { checkAskOptions } from './call-arguments.ts';
 import {
   FAILURE,

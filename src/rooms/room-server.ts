@@ -3,7 +3,6 @@
 import * as v from 'valibot';
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { ActorNode } from '../actors/actor-node.ts';
-import { type Pause, pauseBefore } from '../actors/association/planned.ts';
 import type { SavedState } from '../actors/moving/state-codec.ts';
 import { isEvent } from '../actors/running/actor-facts.ts';
 import { check } from '../actors/running/standard-schema.ts';
@@ -21,6 +20,7 @@ import { Call } from '../sharding/requests/call.ts';
 import { adopters } from '../sharding/requests/moving-parts.ts';
 import type { Adopter, ShardSubscription } from '../sharding/requests/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../sharding/requests/transport.ts';
+import { type Pause, pauseBefore } from '../support/planned.ts';
 import { runWithoutContext } from '../system/no-context.ts';
 import { INIT_EVENT, isInternalEvent } from '../xstate/logic.ts';
 import { askIf } from './conditional-ask.ts';

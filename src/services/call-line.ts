@@ -5,9 +5,10 @@
  * The node runs calls for a bounded time slice, and then pauses to read its sockets and to send its
  * replies. A stop changes nothing about that.
  */
-import { atEndOfPoll } from '../actors/association/planned.ts';
+
 import { SERVICES } from '../limits/services.ts';
 import type { Clock } from '../ports.ts';
+import { atEndOfPoll } from '../support/planned.ts';
 import { CallOrder } from './call-order.ts';
 import type { QueuedCall } from './call-queue.ts';
 import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';

@@ -4,12 +4,12 @@
  * another replica. It does not wait for their end, because a method may run for long.
  */
 import type { ActorNode } from '../actors/actor-node.ts';
-import { onAbort } from '../actors/association/on-abort.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import { AskError, OverloadedError } from '../errors/actors.ts';
 import { SERVICES } from '../limits/services.ts';
 import { FIXED } from '../limits.ts';
 import type { Timer } from '../ports.ts';
+import { onAbort } from '../support/on-abort.ts';
 
 /** Asks a replica whether this node's calls there have started, up to the send `lastSend`. */
 interface Question {

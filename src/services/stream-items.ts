@@ -1,5 +1,5 @@
 /** The items of a stream that have arrived, and the reads that wait for the next one. */
-import { Fifo } from '../node/session/fifo.ts';
+import { Fifo } from '../support/fifo.ts';
 
 type Result = IteratorResult<unknown, undefined>;
 

@@ -4,13 +4,13 @@
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { AskOptions, Association } from '../actors/association/association.ts';
 import { usableSignal } from '../actors/association/deadlines.ts';
-import { onAbort } from '../actors/association/on-abort.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import type { ItemReceiver } from '../actors/streams/streams.ts';
 import type { KeptMessage } from '../codec/kept-message.ts';
 import { AskError, type AskReason } from '../errors/actors.ts';
 import { SERVICES } from '../limits/services.ts';
 import type { Timer } from '../ports.ts';
+import { onAbort } from '../support/on-abort.ts';
 import { namedError } from './call-errors.ts';
 import { isExpiring } from './overload.ts';
 import { isEndless, readReply, writeStreamRequest } from './protocol.ts';

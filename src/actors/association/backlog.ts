@@ -5,7 +5,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { Reader } from '../../codec/reader.ts';
 import { Writer } from '../../codec/writer.ts';
-import { Fifo } from '../../node/session/fifo.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { DATA } from '../../wire/data.ts';
 import type { Association } from './association.ts';
 

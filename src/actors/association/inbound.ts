@@ -6,9 +6,9 @@
 
 import { joined } from '../../codec/bytes.ts';
 import { FIXED, type Limits } from '../../limits.ts';
-import { Fifo } from '../../node/session/fifo.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes, Clock } from '../../ports.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import type { TimeSlices } from '../../transport/time-slices.ts';
 import type { Association } from './association.ts';

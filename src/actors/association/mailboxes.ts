@@ -4,12 +4,12 @@
  */
 import { FIXED } from '../../limits.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
-import { Fifo } from '../../node/session/fifo.ts';
+import { Fifo } from '../../support/fifo.ts';
+import { pauseBefore } from '../../support/planned.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { isActorNumber, type LocalActor } from './actor-table.ts';
 import type { Association } from './association.ts';
 import { Backlog } from './backlog.ts';
-import { pauseBefore } from './planned.ts';
 import { NodePart, type PartHost, type SendHandlers, type SystemPart } from './system.ts';
 
 /** Backlogs are rare, so they are polled, which spares every message a completion callback. */

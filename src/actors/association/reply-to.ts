@@ -1,9 +1,9 @@
 import type { AskReason, Delivered } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Work } from '../../ports.ts';
+import { onAbort } from '../../support/on-abort.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { ActorRefBase } from './actor-ref-base.ts';
-import { onAbort } from './on-abort.ts';
 import { discardAll } from './unsent-streams.ts';
 
 /** The node that has sent a message. */

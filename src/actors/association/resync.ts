@@ -3,8 +3,9 @@
  * they may have been lost when a link was replaced. The node that detects a loss resends its own
  * data, and asks the peer to do the same.
  */
+
+import { pauseBefore } from '../../support/planned.ts';
 import type { Association } from './association.ts';
-import { pauseBefore } from './planned.ts';
 import type { PartHost, SystemPart } from './system.ts';
 
 /** The minimum interval between two resyncs, however often a peer reports losses. */

@@ -4,9 +4,9 @@
 import { OverloadedError } from '../../errors/actors.ts';
 import { ReentryError } from '../../node/session/outbox.ts';
 import type { Clock } from '../../ports.ts';
+import { type Pause, pauseBefore } from '../../support/planned.ts';
 import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { Association } from './association.ts';
-import { type Pause, pauseBefore } from './planned.ts';
 import type { SystemSend } from './system-messages.ts';
 
 /** The retry interval. A full outbox usually takes longer than this to drain. */

@@ -1,5 +1,5 @@
+import { pauseBefore } from '../../support/planned.ts';
 import type { Association } from '../association/association.ts';
-import { pauseBefore } from '../association/planned.ts';
 import { NodePart, type PartHost } from '../association/system.ts';
 import type { SystemSend } from '../association/system-messages.ts';
 import { type Change, chunksOf, keyOf, type NameEntry, pieceBytes, writeChange } from './entry.ts';

@@ -4,10 +4,10 @@
  * states are skipped.
  */
 import { NotSerializableError, OverloadedError } from '../../errors/actors.ts';
+import { oncePerTurn, pauseBefore } from '../../support/planned.ts';
 import { type EndReason, isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { ThrownText } from '../association/message-writing.ts';
-import { oncePerTurn, pauseBefore } from '../association/planned.ts';
 import {
   type AskHandlers,
   NodePart,

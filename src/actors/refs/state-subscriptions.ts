@@ -1,9 +1,9 @@
 /** Subscriptions of this node to the states of actors on any node. */
 import { AskError } from '../../errors/actors.ts';
 import type { Clock } from '../../ports.ts';
+import { type Pause, pauseBefore } from '../../support/planned.ts';
 import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { AskOptions, Association } from '../association/association.ts';
-import { type Pause, pauseBefore } from '../association/planned.ts';
 import { isSent, RetryQueue } from '../association/retry-queue.ts';
 import type { SendHandlers, SystemPart } from '../association/system.ts';
 import type { SystemAsk } from '../association/system-messages.ts';

@@ -2,11 +2,11 @@
 
 import type { AnyActorRef, Subscription } from 'xstate';
 import { ActorLimitError } from '../../errors/actors.ts';
+import { pauseBefore } from '../../support/planned.ts';
 import { observersOf, parentOf, phaseOf } from '../../xstate/actors.ts';
 import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
 import type { ActorHost } from '../association/actor-table.ts';
-import { pauseBefore } from '../association/planned.ts';
 import { NodePart, type SystemPart } from '../association/system.ts';
 import { hasMethods } from '../refs/behavior.ts';
 import { LogicActor } from './logic-actor.ts';

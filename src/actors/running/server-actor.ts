@@ -1,5 +1,5 @@
 import { isThenable } from '../../codec/realm.ts';
-import { Fifo } from '../../node/session/fifo.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { runContained, runWithoutContext } from '../../system/no-context.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';

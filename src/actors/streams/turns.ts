@@ -4,8 +4,8 @@
  * So streams delay other calls by little, and get their share even if the queue is never empty.
  */
 import { SERVICES } from '../../limits/services.ts';
+import { atEndOfPoll } from '../../support/planned.ts';
 import type { Association } from '../association/association.ts';
-import { atEndOfPoll } from '../association/planned.ts';
 import type { PartHost } from '../association/system.ts';
 
 /** How often a full send queue is checked for room. */

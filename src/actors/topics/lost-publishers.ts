@@ -12,9 +12,9 @@
  */
 import { TOPICS } from '../../limits/topics.ts';
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
+import { oncePerTurn, pauseBefore } from '../../support/planned.ts';
 import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { Association } from '../association/association.ts';
-import { oncePerTurn, pauseBefore } from '../association/planned.ts';
 import { isSent } from '../association/retry-queue.ts';
 import {
   NodePart,

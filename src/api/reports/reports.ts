@@ -9,7 +9,6 @@
  */
 
 import type { AnyActorRef } from 'xstate';
-import { oncePerTurn } from '../../actors/association/planned.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { DeadLetter } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
@@ -20,6 +19,7 @@ import type { CoreOwner } from '../../node/core.ts';
 import type { Logger } from '../../ports.ts';
 import { ErrorRedactor, errorLine } from '../../redaction/error-redactor.ts';
 import { isSecretName } from '../../redaction/redaction.ts';
+import { oncePerTurn } from '../../support/planned.ts';
 import { singleLine } from '../../support/single-line.ts';
 import { runContained } from '../../system/no-context.ts';
 import type { ClusterPorts } from '../config/cluster-ports.ts';

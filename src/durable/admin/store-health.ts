@@ -4,10 +4,10 @@
  */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { StoreReach } from '../ownership/shard-host.ts';
 import type { EntityName } from '../store/entity-store.ts';
 import type { CallWatch } from '../store/measured.ts';
-import { Alarm } from '../support/timers.ts';
 
 /** An operation that fails for this long is reported. Shorter failures only cause delays. */
 const PERSISTENT_MS = 3_000;

@@ -1,6 +1,6 @@
 /** The loop that repeats a feed's scans of the store, and the delays between them. */
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../support/timers.ts';
+import { Alarm } from '../../support/alarm.ts';
 
 /** The interval of the poll that finds the transitions which other nodes have written. */
 export const POLL_MS = 500;

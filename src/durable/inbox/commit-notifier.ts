@@ -6,9 +6,9 @@
  * posts.
  */
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { shardOf } from '../entity/kind/shard-of.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
-import { Alarm } from '../support/timers.ts';
 
 /**
  * The delays between the notifications that ask a node to poll its inbox. Several are sent because

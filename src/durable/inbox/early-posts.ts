@@ -1,10 +1,10 @@
 /** Holds the `post()` calls that are made while the node is not running, until the node starts. */
 import { timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
-import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityPostOptions } from '../../actors/refs/entity-ref.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { onAbort } from '../../support/on-abort.ts';
 
 export class EarlyPosts {
   readonly #clock: Clock;

@@ -1,8 +1,8 @@
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { atMost } from '../../support/timers.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
-import { Alarm } from '../support/timers.ts';
 import { BATCH_INTERVAL_MS, type Departure, Departures } from './departures.ts';
 import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../support/timers.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { marginOf } from './lease.ts';
 import type { StoreReach } from './shard-host.ts';
 import { type Stall, StallWatch } from './stall-watch.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { LeaseId, Renewal, StoreSession } from '../store/entity-store.ts';
-import { Alarm } from '../support/timers.ts';
 import type { OwnershipTiming } from './timing.ts';
 
 export interface RenewalEvents {

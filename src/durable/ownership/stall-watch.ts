@@ -1,5 +1,5 @@
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../support/timers.ts';
+import { Alarm } from '../../support/alarm.ts';
 
 /**
  * The interval of the timer that detects stalls of the event loop. It is also the threshold: a

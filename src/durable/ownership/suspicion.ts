@@ -1,7 +1,7 @@
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { pause } from '../../support/timers.ts';
 import type { LeaseId, StoreSession } from '../store/entity-store.ts';
-import { Alarm } from '../support/timers.ts';
 import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
 import type { RenewalLoop } from './renewal-loop.ts';

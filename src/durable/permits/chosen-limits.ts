@@ -10,7 +10,7 @@ import { StoreError } from '../../errors/stores.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import { pause } from '../../support/timers.ts';
 import type { AnyLimit } from '../machine/limit.ts';
-import { backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 import type { ChosenLimit } from './ledger-state.ts';
 import type { LimitHost } from './shared-permits.ts';
 import { type LedgerHost, StoredLedger } from './stored-ledger.ts';

@@ -9,12 +9,13 @@
 import { StoreError } from '../../errors/stores.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import type { Timer } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { pause } from '../../support/timers.ts';
 import { type AnyLimit, ratesOf } from '../machine/limit.ts';
 import { Permits, type Ticket } from '../machine/permits.ts';
 import type { Lane } from '../machine/ticket-queue.ts';
 import { randomId } from '../store/entity-store.ts';
-import { Alarm, backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 import { GroupRates } from './group-rates.ts';
 import { updateLedger } from './ledger.ts';
 import {

@@ -12,7 +12,7 @@ import type { Clock } from '../../ports.ts';
 import { pause } from '../../support/timers.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
-import { backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 
 /** The maximum number of entities that one statement of a scan returns. */
 const PAGE = 5_000;

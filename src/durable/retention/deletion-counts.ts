@@ -1,8 +1,8 @@
 /** Adds up what retention deletes, and reports the sums at a bounded rate. */
 import type { ExpiredData } from '../../inspect/events.ts';
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { ByKind } from '../support/by-kind.ts';
-import { Alarm } from '../support/timers.ts';
 
 /** The delay of the first report, so that it covers a batch rather than one entity. */
 const FIRST_MS = 5_000;

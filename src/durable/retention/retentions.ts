@@ -7,9 +7,10 @@ import { describeShortening, type PendingShortening } from '../../inventory/shor
 import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { LeaseRow, StoreSession } from '../store/entity-store.ts';
 import type { DeadLetterCutoffs, RetentionSession } from '../store/retention-session.ts';
-import { Alarm, backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 import { announcedFor, type RetainedKind } from './announced.ts';
 import { DeletionCounts, type ReportDeleted } from './deletion-counts.ts';
 import { type Reading, type Remembered, remember } from './remembered.ts';

@@ -5,8 +5,8 @@
  * learns that the shard has a new owner (see `routed`).
  */
 import type { Delivered } from '../../errors/actors.ts';
-import { Fifo } from '../../node/session/fifo.ts';
 import type { Clock, Random, Timer } from '../../ports.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
 import type { Deadline } from './burst-deadline.ts';
 import type { EntityMesh } from './entity-mesh.ts';

@@ -5,12 +5,12 @@
  */
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
-import { type Pause, pauseBefore } from '../../actors/association/planned.ts';
 import { isSent } from '../../actors/association/retry-queue.ts';
 import { StateCodec } from '../../actors/moving/state-codec.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { FIXED } from '../../limits.ts';
-import { Fifo } from '../../node/session/fifo.ts';
+import { Fifo } from '../../support/fifo.ts';
+import { type Pause, pauseBefore } from '../../support/planned.ts';
 import { FRAME } from './frames.ts';
 
 /** A reply may hold a machine's reply and a state, and a migration may have enlarged that state. */

@@ -3,9 +3,9 @@
  * is due when one of its delays fires, or when a crash has left its work unfinished.
  */
 import type { Clock, Timer } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
 import { ByShard } from '../support/by-shard.ts';
-import { Alarm } from '../support/timers.ts';
 import type { Waking } from './waking.ts';
 
 /**

@@ -4,8 +4,8 @@
  * one, or else the new entity waits.
  */
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { Entity } from '../entity/entity.ts';
-import { Alarm } from '../support/timers.ts';
 
 /**
  * An entity that waits longer than this for a `maxAwake` slot is reported. Shorter waits are

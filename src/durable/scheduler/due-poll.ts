@@ -3,8 +3,8 @@
  * that the traffic of an idle node does not grow with their number.
  */
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
-import { Alarm } from '../support/timers.ts';
 import { type Alarms, HORIZON_MS } from './alarms.ts';
 
 /**

@@ -4,12 +4,12 @@
  */
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
-import { onAbort } from '../../actors/association/on-abort.ts';
 import type { Delivered } from '../../errors/actors.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE, LISTS } from '../../limits/durable.ts';
 import type { Clock, Random } from '../../ports.ts';
+import { onAbort } from '../../support/on-abort.ts';
 import { pause } from '../../support/timers.ts';
 import type { Poster } from '../inbox/poster.ts';
 import { isLimitName } from '../machine/limit.ts';
@@ -17,7 +17,7 @@ import { changeStoredLimit } from '../permits/limit-queries.ts';
 import { countDirectly } from '../query/direct-count.ts';
 import type { CheckedFilter } from '../query/filter.ts';
 import type { Routes } from '../routing/routes.ts';
-import { backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 
 const GUEST = {
   text: 'no node uses this limit now, so none can check `guestsMayManage`',

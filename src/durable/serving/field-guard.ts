@@ -5,7 +5,7 @@ import { pause } from '../../support/timers.ts';
 import type { EntityKind } from '../entity/kind/kind.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import type { RetentionRow } from '../store/retention-session.ts';
-import { backoffMs } from '../support/timers.ts';
+import { backoffMs } from '../support/backoff.ts';
 import {
   compareFields,
   type FieldScan,

@@ -9,6 +9,7 @@ import { StoreError, StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { schedulerNameOf } from '../../inventory/schedules.ts';
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../../support/alarm.ts';
 import { pause } from '../../support/timers.ts';
 import { forwardAll } from '../inbox/forwarding.ts';
 import type { StoreSession } from '../store/entity-store.ts';
@@ -20,7 +21,6 @@ import {
   wasMovedHere,
   wrongStoreError,
 } from '../store/move-marks.ts';
-import { Alarm } from '../support/timers.ts';
 
 /** The interval between polls doubles while nothing waits, as that of `InboxPoll` does. */
 const MIN_INTERVAL_MS = 500;

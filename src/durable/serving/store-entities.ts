@@ -1,11 +1,11 @@
 /** Serves the entities of one store, for one run of this node from start to stop. */
 
 import type { NodeRun } from '../../actors/actors.ts';
-import { oncePerTurn } from '../../actors/association/planned.ts';
 import { halfClosingMs } from '../../actors/stop-deadlines.ts';
 import { StoresDifferError } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { FIXED } from '../../limits.ts';
+import { oncePerTurn } from '../../support/planned.ts';
 import { pause } from '../../support/timers.ts';
 import type { StoreHealth } from '../admin/store-health.ts';
 import { StoredKind } from '../admin/stored-kind.ts';

@@ -6,10 +6,10 @@
 
 import type { Slab } from '../../codec/slabs.ts';
 import { FIXED } from '../../limits.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { SYSTEM_ACTOR } from '../../wire/data.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import { Fifo } from './fifo.ts';
 import { TargetCounts } from './target-counts.ts';
 
 const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;

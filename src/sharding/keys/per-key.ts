@@ -1,5 +1,5 @@
-import { onAbort } from '../../actors/association/on-abort.ts';
 import { HandlerClosedError } from '../../errors/handlers.ts';
+import { onAbort } from '../../support/on-abort.ts';
 import { type InContext, keepContext } from '../../system/no-context.ts';
 
 export interface PerKeyOptions {

@@ -1,6 +1,5 @@
 import { Deadlines } from '../../actors/association/deadlines.ts';
 import { Listeners } from '../../actors/association/listeners.ts';
-import { onAbort } from '../../actors/association/on-abort.ts';
 import { PendingAsks, Rounds, type Waiting } from '../../actors/association/pending-asks.ts';
 import type { OpenWork } from '../../actors/moving/departures.ts';
 import { SelfRequestError } from '../../errors/handlers.ts';
@@ -20,6 +19,7 @@ import { SHARDING } from '../../limits/sharding.ts';
 import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { errorLine } from '../../redaction/error-redactor.ts';
+import { onAbort } from '../../support/on-abort.ts';
 import { warnProcess } from '../../system/output.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { readFailure, type WireFailure } from '../envelope/failure.ts';

@@ -1,6 +1,6 @@
-import { onAbort } from '../../actors/association/on-abort.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
+import { onAbort } from '../../support/on-abort.ts';
 import { safeListener } from './options.ts';
 import { ShardKeys, type StateAdopter, type StateCarrier } from './shard-keys.ts';
 import type { SubscribeOptions, Subscription } from './transport.ts';

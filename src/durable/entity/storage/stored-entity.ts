@@ -26,7 +26,7 @@ import {
   type Tag,
   type WriteRequest,
 } from '../../store/entity-store.ts';
-import { backoffMs } from '../../support/timers.ts';
+import { backoffMs } from '../../support/backoff.ts';
 import type { EntityAssignment, EntityHost } from '../host/entity-host.ts';
 import { deadlineOf, expiryNow } from '../host/expiry.ts';
 import { fieldsFrom, indexChanges, leasesWithSignature } from '../kind/indexed-fields.ts';

@@ -6,11 +6,11 @@
  */
 import * as v from 'valibot';
 import type { Association } from '../../../actors/association/association.ts';
-import { type Pause, pauseBefore } from '../../../actors/association/planned.ts';
 import type { SavedState, StateCodec } from '../../../actors/moving/state-codec.ts';
 import { MOVES } from '../../../limits/moves.ts';
 import { SHARDING } from '../../../limits/sharding.ts';
 import type { Clock } from '../../../ports.ts';
+import { type Pause, pauseBefore } from '../../../support/planned.ts';
 import { Pieces } from '../../../wire/framing/pieces.ts';
 import { KIND, sendData, type Target } from './frames.ts';
 import { LOSSES } from './move-reports.ts';

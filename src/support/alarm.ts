@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../ports.ts';
+import type { Clock, Timer } from '../ports.ts';
 
 /** A one-shot timer that can be rescheduled. */
 export class Alarm {
@@ -41,9 +41,4 @@ export class Alarm {
     this.#timer = null;
     this.#atMs = Number.POSITIVE_INFINITY;
   }
-}
-
-/** The backoff after this many consecutive store failures. It doubles from 25 ms up to 800 ms. */
-export function backoffMs(failures: number): number {
-  return 25 * 2 ** Math.min(failures, 5);
 }

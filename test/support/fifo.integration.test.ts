@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { Fifo } from '../../../src/node/session/fifo.ts';
+import { Fifo } from '../../src/support/fifo.ts';
 
 test('`Fifo` keeps no reference to a removed item', async () => {
   const fifo = new Fifo<object>();

@@ -8,8 +8,8 @@ const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
  * Calls `run` when the signal is aborted, or at once if it already is. The returned function
- * unsubscribes. All callbacks of a signal share one listener, because Node.js warns of a leak when
- * there are more than ten.
+ * unsubscribes. All callbacks of a signal share one listener, because a signal searches its
+ * listeners whenever one is added or removed, so many native listeners take quadratic time.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
   if (signal.aborted) {

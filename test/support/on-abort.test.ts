@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
-import { onAbort } from '../../../src/actors/association/on-abort.ts';
+import { onAbort } from '../../src/support/on-abort.ts';
 
 test('all callbacks for a signal share one listener, and are called in order', () => {
   const controller = new AbortController();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Fifo } from '../../../src/node/session/fifo.ts';
+import { Fifo } from '../../src/support/fifo.ts';
 
 test('`Fifo` returns items in order when adding and removing are interleaved', () => {
   const fifo = new Fifo<number>();

@@ -1,5 +1,5 @@
 /** Helpers that coalesce repeated requests into one scheduled call. */
-import type { Clock, Timer } from '../../ports.ts';
+import type { Clock, Timer } from '../ports.ts';
 
 /** Returns a function that schedules one call of `run` for the end of the current tick. */
 export function oncePerTurn(clock: Clock, run: () => void): () => void {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { Alarm } from '../../../src/durable/support/timers.ts';
-import { TestClock } from '../../../src/testing/index.ts';
+import { Alarm } from '../../src/support/alarm.ts';
+import { TestClock } from '../../src/testing/index.ts';
 
 test('an alarm sets one timer for a deadline that is repeated while time passes', () => {
   const clock = new TestClock();

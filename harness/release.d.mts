@@ -11,7 +11,8 @@ export type Release =
   | '1.0.0'
   | '1.1.0'
   | '1.2.0'
-  | '1.3.0';
+  | '1.3.0'
+  | '2.0.0';
 
 export declare const COMMITS: Readonly<Record<Release, string>>;
 export declare const RELEASES: readonly Release[];

@@ -28,6 +28,7 @@ export const COMMITS = {
   '1.1.0': '4b71fb387c1de9e82a39f827cab8de89562300be',
   '1.2.0': '1719fe30858948c3c44e8bf06240ed587139b516',
   '1.3.0': 'be155f649fc2a7b2d8ca300cd72bc139396fb63e',
+  '2.0.0': '047534a39c861c5defc088d4bbfbead43e8b3a4c',
 };
 /** The build reads these files. */
 const PARTS = [

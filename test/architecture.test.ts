@@ -165,6 +165,7 @@ describe('the architecture check, given a line that breaks a rule,', () => {
     ['the router in a command', 'src/cli/page/a.ts', 'const { router } = service;', 'public API'],
     ['the router in the console', 'src/console/a.ts', 'const { router } = service;', 'public API'],
     ['the router by way of the actors', 'src/cli/a.ts', 'actors.entities?.send();', 'public API'],
+    ['a sum that Node.js lacks', 'src/api/a.ts', 'Math.sumPrecise(all);', 'Node.js 26 lacks'],
     ['a default export', 'src/api/a.ts', 'export default 1;', 'by name'],
     ['an enum', 'src/api/a.ts', 'export const enum Colour { Red }', 'union'],
     ['any', 'src/api/a.ts', 'export const a: Record<string, any> = {};', 'unknown'],

@@ -1,6 +1,7 @@
 /** The part of `short-text.ts` that needs no module of Node.js, so that a browser can bundle it. */
 import { cut } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import { toWellFormed } from '../support/well-formed.ts';
 
 /** Bounds the walk along `cause`, which may form a cycle. */
 const MAX_CAUSES = 4;
@@ -11,7 +12,7 @@ const MAX_LENGTH = 1_000;
  * Truncates a string to `maxLength` characters plus an ellipsis, keeping it well-formed Unicode.
  */
 export function shortened(text: string, maxLength = MAX_LENGTH): string {
-  return cut(text, maxLength).toWellFormed();
+  return toWellFormed(cut(text, maxLength));
 }
 
 /**

@@ -77,6 +77,10 @@ const HABITS: readonly Habit[] = [
     advice: 'a command calls the public API: use the object that `entities()` returns',
     forbiddenIn: ['cli', 'console', 'operations'],
   },
+  {
+    pattern: /\bsumPrecise\b/g,
+    advice: 'Node.js 26 lacks this function, although the library es2026 of TypeScript declares it',
+  },
   { pattern: /\bexport\s+default\b/g, advice: 'export it by name' },
   { pattern: /(?<![.\w$])enum\s+[\w$]+\s*\{/g, advice: 'use a union of string literals' },
   {

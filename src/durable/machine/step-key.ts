@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { PERMITS, STEPS } from '../../limits/steps.ts';
+import { isWellFormed } from '../../support/well-formed.ts';
 import type { StepRules } from './attempts.ts';
 import { asOptionError } from './definite-failure.ts';
 import type { Position } from './ticket-queue.ts';
@@ -23,7 +24,7 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
 
 function checkedKey(key: unknown): string {
   const isValid =
-    typeof key === 'string' && key !== '' && key.length <= STEPS.maxKeyLength && key.isWellFormed();
+    typeof key === 'string' && key !== '' && key.length <= STEPS.maxKeyLength && isWellFormed(key);
   if (isValid) return key;
   const rule = `a string of 1 to ${STEPS.maxKeyLength} characters`;
   throw new InvalidArgumentError(`the key of a step must be ${rule}, got ${preview(key)}`, 'key');

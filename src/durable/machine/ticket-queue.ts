@@ -57,7 +57,7 @@ export class TicketQueue<T extends Queued> {
 
   /** Yields the items of some groups by priority. Within a group, older ones tend to come first. */
   *items(includes: (group: string) => boolean): Iterable<T> {
-    for (const groups of this.#byPriority.toReversed()) {
+    for (const groups of this.#byPriority.slice().reverse()) {
       for (const [group, heap] of groups ?? []) if (includes(group)) yield* heap;
     }
   }
@@ -73,7 +73,7 @@ export class TicketQueue<T extends Queued> {
   /** Up to `count` of the next items, shared evenly among the groups of each priority. */
   head(count: number): readonly T[] {
     const found: T[] = [];
-    for (const groups of this.#byPriority.toReversed()) {
+    for (const groups of this.#byPriority.slice().reverse()) {
       let groupsLeft = groups?.size ?? 0;
       for (const heap of groups?.values() ?? []) {
         if (found.length === count) return found;
@@ -113,7 +113,9 @@ export class TicketQueue<T extends Queued> {
    * the end of the round-robin order.
    */
   take(group: string): T | undefined {
-    const groups = this.#byPriority.findLast((each) => each?.has(group));
+    let priority = this.#byPriority.length - 1;
+    while (priority > 0 && !this.#byPriority[priority]?.has(group)) priority -= 1;
+    const groups = this.#byPriority[priority];
     const heap = groups?.get(group);
     const first = heap?.[0];
     if (heap === undefined || first === undefined) return undefined;
@@ -140,7 +142,9 @@ function oldestOf<T extends Queued>(heap: readonly T[], count: number): readonly
   for (const [at, { index }] of sorted.entries()) {
     if (at + 1 >= count) break;
     for (const child of heap.slice(2 * index + 1, 2 * index + 3)) {
-      sorted.splice(sorted.findLastIndex((each) => precedes(each, child)) + 1, 0, child);
+      let slot = sorted.length;
+      while (precedes(child, sorted[slot - 1] ?? child)) slot -= 1;
+      sorted.splice(slot, 0, child);
     }
   }
   return sorted.slice(0, count);

@@ -12,10 +12,15 @@ import { isStored, KEYED, OWN } from '../../inventory/machine-id.ts';
 import type { Inspector } from '../config/config.ts';
 import { deliveryTo } from './inspector.ts';
 import { InspectorFilter } from './inspector-filter.ts';
+import type { Scope } from './inspector-scope.ts';
 import { InspectorTree } from './inspector-tree.ts';
 
+type Sort = 'lifecycle' | 'entity' | 'other';
+
 /** The functions that pass an event to one inspector, for each sort of root actor. */
-type Attachment = Readonly<Record<'lifecycle' | 'entity' | 'other', Inspect>>;
+interface Attachment extends Readonly<Record<Sort, Inspect>> {
+  readonly includes: Scope;
+}
 
 export interface InspectedNode {
   readonly chart: AnyActorRef;
@@ -30,38 +35,41 @@ export interface InspectedNode {
 
 export class AttachedInspectors {
   readonly #node: InspectedNode;
-  readonly #tree: InspectorTree;
   readonly #attachments = new Set<Attachment>();
   /** The root actors whose systems send their events here. */
   readonly #followed = new WeakSet<AnyActorRef>();
 
   constructor(node: InspectedNode) {
     this.#node = node;
-    this.#tree = new InspectorTree(node.prefix, node.chart);
   }
 
   /** Shows the running actors to the inspector, and returns the function that detaches it. */
-  attach(inspector: Inspector): () => void {
-    const { inventory, failed } = this.#node;
-    const other = deliveryTo(inspector, this.#tree, failed);
+  attach(inspector: Inspector, includes: Scope): () => void {
+    const { chart, inventory, prefix, failed } = this.#node;
+    const tree = new InspectorTree(prefix, includes({ machine: OWN, key: '' }) ? chart : null);
+    const other = deliveryTo(inspector, tree, failed);
     const filter = new InspectorFilter();
     const attachment: Attachment = {
+      includes,
       other,
       entity: redactingInspector(other, inventory.isSecret),
       lifecycle: (event) => {
-        this.#tree.node = this.#node.id() ?? this.#tree.node;
+        tree.node = this.#node.id() ?? tree.node;
         const passed = filter.pass(event);
         if (passed) other(passed);
       },
     };
-    for (const root of inventory.rootActors()) {
+    for (const root of inventory.rootActors().filter(includes)) {
       this.#follow(root);
       announce(root.actor, attachment[sortOf(root)], true);
     }
     this.#attachments.add(attachment);
     inventory.onRootActor = (root) => {
-      this.#follow(root);
-      for (const each of this.#attachments) announce(root.actor, each[sortOf(root)], false);
+      for (const each of this.#attachments) {
+        if (!each.includes(root)) continue;
+        this.#follow(root);
+        announce(root.actor, each[sortOf(root)], false);
+      }
     };
     return () => {
       this.#attachments.delete(attachment);
@@ -76,16 +84,21 @@ export class AttachedInspectors {
     if (machine.startsWith(KEYED)) shownNames.set(actor, `${machine.slice(KEYED.length)}/${key}`);
     const sort = sortOf(root);
     const subscription = actor.system.inspect((event) => {
-      for (const attachment of this.#attachments) attachment[sort](event);
-      if (this.#attachments.size > 0) return;
-      // The last inspector is gone, so XState can stop creating events for this actor.
+      let isWanted = false;
+      for (const attachment of this.#attachments) {
+        if (!attachment.includes(root)) continue;
+        isWanted = true;
+        attachment[sort](event);
+      }
+      if (isWanted) return;
+      // The actor's last inspector is gone, so XState can stop creating events for it.
       subscription.unsubscribe();
       this.#followed.delete(actor);
     });
   }
 }
 
-function sortOf({ machine }: RootActor): keyof Attachment {
+function sortOf({ machine }: RootActor): Sort {
   if (machine === OWN) return 'lifecycle';
   return isStored(machine) ? 'entity' : 'other';
 }

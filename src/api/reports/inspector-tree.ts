@@ -12,10 +12,11 @@ export class InspectorTree {
   /** The id of the node, or null if it has none yet. */
   node: string | null = null;
   readonly #prefix: string;
-  readonly #root: ActorRefLike;
+  readonly #root: ActorRefLike | null;
   readonly #renamed = new WeakMap<ActorRefLike, ActorRefLike>();
 
-  constructor(prefix: string, root: ActorRefLike) {
+  /** `root` is null for an inspector that does not get the lifecycle chart. */
+  constructor(prefix: string, root: ActorRefLike | null) {
     this.#prefix = prefix;
     this.#root = root;
   }
@@ -53,7 +54,7 @@ export class InspectorTree {
     if (parent) setParent(renamed, this.#rename(parent));
     // Make a root actor a child of the lifecycle chart. The parent object has only a session id,
     // because an inspector must not reach real actors through the redacted copy of an entity.
-    else if (!isRoot) {
+    else if (this.#root && !isRoot) {
       setParent(renamed, { sessionId: this.#prefix + this.#root.sessionId });
     }
     return renamed;

@@ -116,3 +116,66 @@ test.each([undefined, {}, { inspect: () => {} }])(
     );
   },
 );
+
+test.each([
+  [['carts'], ['carts/c1', 'helper', 'carts/a/b', 'helper']],
+  [
+    ['carts/a/b', 'games/g1'],
+    ['games/g1', 'helper', 'carts/a/b', 'helper'],
+  ],
+  [['games'], ['games/g1', 'helper', 'games/g2', 'helper']],
+  [['counter'], [expect.stringContaining('/x:'), 'helper']],
+  [['cart', 'carts/c'], []],
+])(
+  'with `only: %j`, an inspector gets just those charts, whether they start before or after it',
+  async (only, actors) => {
+    const { sim, cluster, games, carts, room, cart } = await busyNode();
+    const seen = new Recording();
+    cluster.attachInspector(seen, { only });
+    // This makes the node follow all actors.
+    cluster.attachInspector(() => {});
+    await sim.settle(games.create('g2'));
+    await sim.settle(carts.create('a/b'));
+    await sim.settle(Promise.all([room.ask({ type: 'add' }), cart.ask({ type: 'add' })]));
+    expect(seen.actors).toEqual(actors);
+    expect(seen.events.map(nameOf).filter((name) => !seen.actors.includes(name))).toEqual([]);
+  },
+);
+
+test("with `only: ['cluster']`, an inspector gets the lifecycle, the peers and the leases", async () => {
+  const { cluster } = await busyNode();
+  const seen = new Recording();
+  cluster.attachInspector(seen, { only: ['cluster'] });
+  const sorts = new Set(seen.actors.map((name) => name.replace(/[@:].*/, '')));
+  expect([...sorts].sort()).toEqual(['cluster', 'lease', 'peer']);
+});
+
+test('a chart has no parent for an inspector that does not get the lifecycle chart', async () => {
+  const { cluster } = await busyNode();
+  const parentWith = (only: string[]) => {
+    const seen = new Recording();
+    cluster.attachInspector(seen, { only });
+    const room = seen.events.find((event) => nameOf(event) === 'games/g1');
+    return Reflect.get(room?.actorRef ?? {}, '_parent');
+  };
+  expect(parentWith(['games', 'cluster'])).toEqual({ sessionId: expect.any(String) });
+  expect(parentWith(['games'])).toBeUndefined();
+});
+
+test.each([
+  [{ only: 'cluster' }, 'only must be a list of at least one name'],
+  [{ only: [] }, 'only must be a list of at least one name'],
+  [{ only: null }, 'only must be a list of at least one name'],
+  [{ only: ['cluster', ''] }, 'only must contain names'],
+  [{ only: [{ name: 'carts' }] }, 'only must contain names'],
+  [{ onyl: ['cluster'] }, 'onyl'],
+  [['cluster'], 'options must be an object'],
+])('`attachInspector` refuses the options %j', (options, text) => {
+  const { cluster } = new LocalNode({ nodeName: 'a' });
+  expect(() => cluster.attachInspector(() => {}, options as object)).toThrow(
+    expect.objectContaining({
+      name: 'InvalidArgumentError',
+      message: expect.stringContaining(text),
+    }),
+  );
+});

@@ -17,6 +17,7 @@ test('the inspector receives the charts of 300 actors that ran before its socket
   );
   const recipe = blockOf('docs/cluster/inspector.md', '// on-signal.ts')
     .replace('8080', `${(server.address() as AddressInfo).port}`)
+    .replace("['cluster']", "['cluster', 'idle']")
     .replace('4001', `${await freePort()}`);
   const source = `${recipe}
     Cluster.actors.behaviors.register('idle', (await import('xstate')).createMachine({}));

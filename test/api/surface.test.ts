@@ -133,7 +133,7 @@ describe('the package', () => {
       HEARTBEAT_MISS_THRESHOLD: 3,
       RECONNECT_BASE_DELAY_MS: 1_000,
       RECONNECT_MAX_DELAY_MS: 30_000,
-      PROTOCOL_VERSION: 1,
+      PROTOCOL_VERSION: 3,
     });
     expect(NodeId.parse('a@H:1')).toBe('a@h:1');
     expect(Object.keys(retryPolicy).length).toBeGreaterThan(0);

@@ -10,9 +10,9 @@ import { describeStores, SECRET, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
 /** The newest release whose greeting is refused. */
-const OLD = '1.1.0';
+const OLD = '1.3.0';
 /** The messages tell users to deploy this release first. */
-const REMEDY = /1\.3\.0/;
+const REMEDY = /release 2\.0\.0 first/;
 
 const NODE = `
   import { Cluster } from 'chartmesh';
@@ -83,7 +83,7 @@ describeRelease(OLD, 'today’s processes refuse a node of release', () => {
   test('a node stays alone, and logs the remedy', async () => {
     const old = await startNode(OLD);
     const today = await startNode('today', old.address);
-    await expect.poll(() => today.stderr).toMatch(/CHARTMESH_REFUSED].*1\.3\.0/);
+    await expect.poll(() => today.stderr).toMatch(/CHARTMESH_REFUSED].*release 2\.0\.0 first/);
     expect(today.stdout + old.stdout).not.toContain('node.up');
   });
 

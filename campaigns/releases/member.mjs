@@ -19,12 +19,6 @@ export function load(entry) {
   return import(new URL(exports[entry].default, pathToFileURL(manifest())));
 }
 
-/** Until 1.3.0 is gone: it refuses the option `ifServed`, and always replaces a service. */
-export function replacing() {
-  const { version } = JSON.parse(readFileSync(manifest(), 'utf8'));
-  return version?.startsWith('1.') ? {} : { ifServed: 'replace' };
-}
-
 export function loadXState() {
   return createRequire(manifest())('xstate');
 }

@@ -2,7 +2,7 @@
 // for each call. On the caller's node, `connect` returns these functions:
 //   call(input, key, options) makes one call
 //   locate(key) resolves to the index of the replica that has the key
-import { load, loadXState, replacing } from './member.mjs';
+import { load, loadXState } from './member.mjs';
 
 const STREAM_ITEMS = 3;
 const ANYTHING = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
@@ -32,7 +32,7 @@ export async function serveShop({ actors }, callers, index, workOf) {
   const concurrency = byName(limited, (caller) => caller.concurrency);
   const methods = { ...byName(callers, methodOf), locate: () => index };
   return actors.serve('shop', methods, {
-    ...replacing(),
+    ifServed: 'replace',
     ...(limited.length > 0 && { concurrency }),
   });
 }

@@ -7,13 +7,6 @@ import { isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { HIDDEN } from '../redaction/redaction.ts';
 
-/**
- * The key of a private option of `retry` and `repair`, whose value is an array. If the call
- * discards a step output that was kept when the entity halted, it appends the entity's id to that
- * array.
- */
-export const DISCARDING = Symbol('discarding');
-
 export function invalidOption(call: string, name: string, expected: string, value: unknown): Error {
   return new InvalidEntityOptionError(
     `${call}(): ${name} must be ${expected}, got ${preview(value)}`,

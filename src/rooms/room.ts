@@ -279,9 +279,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     };
     const { moveCodec } = this.host;
     const bytes = moveCodec.writeState(moved);
-    // Until 1.3.0 is gone: it takes only one part, so receipts must not cause a second one.
-    const maxBytes = bytes.length > MOVES.partBytes ? MOVES.maxStateBytes : MOVES.partBytes;
-    const receipts = this.#saveReceipts(maxBytes - bytes.length, savedAt);
+    const receipts = this.#saveReceipts(MOVES.maxStateBytes - bytes.length, savedAt);
     return { bytes: receipts ? moveCodec.writeState({ ...moved, receipts }) : bytes, savedAt };
   }
 

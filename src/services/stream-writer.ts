@@ -131,7 +131,7 @@ export class StreamWriter implements ItemSender, TurnTaker {
     let bytes = 0;
     try {
       const { token } = this.#request;
-      const message = ['stream.item', token, this.#sent, item, Buffer.isBuffer(item)] as const;
+      const message = ['stream.item', token, this.#sent, item] as const;
       bytes = Math.max(this.#to.sendItem(message), SERVICES.minItemBytes);
     } catch (error) {
       if (fieldsOf(error).isTooLarge && source.split?.(item)) return false;

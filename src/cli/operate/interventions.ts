@@ -3,7 +3,6 @@
 import type { SeenCall } from '../../durable/record/halted-calls.ts';
 import type { OutputChoice } from '../../durable/record/kept-outputs.ts';
 import { repetitionWarning } from '../../errors/steps.ts';
-import { ClusterError } from '../../errors.ts';
 import { blockersIn, followAwaited } from '../../inventory/awaited.ts';
 import {
   ABANDONED_REMEDY,
@@ -20,7 +19,6 @@ import {
   parallelStepLines,
 } from '../../operations/interventions.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
-import { counted } from '../../support/plurals.ts';
 import { quoted } from '../../support/shell.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -121,18 +119,4 @@ export async function keptOutputLines(
   const { keptOutputs = [] } = (await viewOf({ ...call, target })) ?? {};
   const lines = keptOutputs.map((kept) => `${target}: ${keptOutputText(kept)}`);
   return lines.length > 0 ? [...lines, ...outputChoiceLines('add')] : [];
-}
-
-/** Until 1.3.0 is gone: its nodes may discard a kept output without being asked to. */
-export class DiscardedOutputsError extends ClusterError {
-  readonly code = 'OUTPUT_DISCARDED';
-  readonly hint =
-    'A node of release 1.3.0 has run the command. Check with the provider whether the call took effect twice. The logs of the nodes contain the idempotency keys. `retry --outputs use` never repeats such a call.';
-
-  constructor(ids: readonly string[]) {
-    const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';
-    super(
-      `the output of a successful step was not used in ${where}${ids[0]}, so the step may run again`,
-    );
-  }
 }

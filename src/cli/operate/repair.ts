@@ -1,6 +1,6 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
 
-import { DISCARDING, hasPlaceholder } from '../../durable/command-options.ts';
+import { hasPlaceholder } from '../../durable/command-options.ts';
 import type { PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
 import type { Difference } from '../../durable/entity/repair/value-differences.ts';
 import { RepairError } from '../../durable/repair-error.ts';
@@ -18,7 +18,7 @@ import { dueText } from '../terminal/durations.ts';
 import { jsonIn } from '../terminal/events.ts';
 import { NoEffectError, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
-import { DiscardedOutputsError, viewOf } from './interventions.ts';
+import { viewOf } from './interventions.ts';
 import { noteWaitingCreation } from './waiting-creations.ts';
 
 /** A `RepairError` with a hint that names commands and flags. */
@@ -63,11 +63,9 @@ export const repair: Command = {
     }
     const { ref, handle } = await findEntity(guest, target);
     await noteWaitingCreation(call, 'repair', ref);
-    const discarding: string[] = [];
-    const request = { ...options, [DISCARDING]: discarding };
     const { applied, plan } = await handle
       .repair(ref.key, changes, {
-        ...request,
+        ...options,
         inputs,
         newKeys: call.flags['new-key'],
         reveal: call.flags.reveal,
@@ -108,7 +106,6 @@ export const repair: Command = {
         moreEvents,
       },
     );
-    if (discarding.length > 0) call.note(new DiscardedOutputsError(discarding));
   },
 };
 

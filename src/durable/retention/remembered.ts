@@ -30,7 +30,7 @@ const SCHEDULE = v.object({
 const BODY = v.pipe(
   v.string(),
   v.parseJson(),
-  v.object({ entities: SCHEDULE, history: SCHEDULE, older: v.array(v.string()) }),
+  v.object({ entities: SCHEDULE, history: SCHEDULE, older: v.optional(v.array(v.string()), []) }),
 );
 
 const FOREVER: Schedule = { keepMs: null };
@@ -83,7 +83,7 @@ export async function remember(
   );
   const history = await nextForHistory(row, trusted?.history, announced.historyMs, now);
 
-  // Until 1.3.0 is gone: its nodes take a row without `older` for damaged, so write even an empty
+  // Until 2.0.0 is gone: its nodes take a row without `older` for damaged, so write even an empty
   // list.
   const body = JSON.stringify({ entities, history, older });
   const historyMs = fullyInForce(history);

@@ -135,10 +135,10 @@ test('an ask to an exposed machine that has not started yet is answered after th
   expect(await asked).toBe('read');
 });
 
-test('the failure `no_transition` is also read in the form that a node of 1.3.0 sends', () => {
+test('the failure of an ask is sent as its reason, whether it was delivered, and any error', () => {
   const error = new TypeError('no transition');
-  const wire = ['busy', 'no', error, 'no_transition'];
-  expect(writeFailure('no_transition', 'no', error)).toEqual(['no_transition', 'no', error]);
-  expect(readFailure(wire)).toEqual(['no_transition', 'no', error]);
+  const wire = ['no_transition', 'no', error];
+  expect(writeFailure('no_transition', 'no', error)).toEqual(wire);
+  expect(readFailure(wire)).toEqual(wire);
   expect(readFailure(writeFailure('failed', 'yes'))).toEqual(['failed', 'yes', undefined]);
 });

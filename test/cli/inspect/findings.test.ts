@@ -4,7 +4,14 @@ import { RELEASE } from '../../../src/inspect/diagnosis.ts';
 import { nodeFinding } from '../../../src/operations/diagnosis/mistakes.ts';
 import { nodeFindingsIn } from '../../../src/operations/diagnosis/node-findings.ts';
 
-const QUIET = { hungPermits: [], longLeases: [], unreachedSeeds: [], flappingPeers: [] };
+const QUIET = {
+  hungPermits: [],
+  longLeases: [],
+  refusedKinds: [],
+  kindTimeouts: [],
+  unreachedSeeds: [],
+  flappingPeers: [],
+};
 
 const found = (...nodes: { id: string; release: string; aheadMs: number; errorMs?: number }[]) =>
   nodeFindingsIn(

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { withShortErrors } from '../../../src/durable/record/long-error.ts';
 import { sequence } from '../../../src/machine.ts';
 import { openBank } from '../../console/views/bank.ts';
 
@@ -26,16 +25,4 @@ test.for(['n1', 'n2'])('read from %s, the long error of a failed job is whole', 
   const { state, items } = await failedJob(node);
   const whole = { output: { error: errorOf(70_000) } };
   expect([state, ...items]).toMatchObject([whole, whole]);
-});
-
-test('for a caller that cannot join pieces, a long error keeps its beginning and its end', async () => {
-  const { state, items } = await failedJob('n1');
-  const error = expect.stringMatching(
-    /^convert failed\n.*696,0\d\d more characters.*disk is full$/s,
-  );
-  const short = { output: { error }, context: { end: { error } } };
-  expect(withShortErrors({ state })).toMatchObject({ state: short });
-  const page = withShortErrors({ value: { items }, isResult: true });
-  expect(page).toMatchObject({ value: { items: [short] } });
-  expect(withShortErrors(page)).toBeNull();
 });

@@ -121,7 +121,7 @@ export class UnreachedMembers {
       );
       return true;
     } catch {
-      // A stopping node refuses the question, and a node of 1.3.0 does not know it.
+      // A stopping node refuses the question.
       return false;
     }
   }

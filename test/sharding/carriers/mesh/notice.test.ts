@@ -6,10 +6,10 @@ const textOf = (shards: readonly number[]) =>
   Buffer.from(writeNotice({ shards, services: ['a'] })).toString();
 
 test('the notice in which a node announces its shards is run-length encoded', () => {
-  expect(textOf([])).toBe('{"runs":[],"services":["a"],"extras":true}');
-  expect(textOf([0, 1, 2, 7, 9, 10])).toBe('{"runs":[0,3,4,1,1,2],"services":["a"],"extras":true}');
+  expect(textOf([])).toBe('{"runs":[],"services":["a"]}');
+  expect(textOf([0, 1, 2, 7, 9, 10])).toBe('{"runs":[0,3,4,1,1,2],"services":["a"]}');
   expect(textOf(Array.from({ length: 4_096 }, (_, shard) => shard))).toBe(
-    '{"runs":[0,4096],"services":["a"],"extras":true}',
+    '{"runs":[0,4096],"services":["a"]}',
   );
 });
 

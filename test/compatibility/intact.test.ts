@@ -87,33 +87,34 @@ function newFile(): string {
   return join(folder, 'entities.db');
 }
 
-const PLAIN = 'Uint8Array 2 105,Uint8Array 1 1,Uint8Array 70000 2';
 const MARKED = 'Buffer 2 105,Uint8Array 1 1,Buffer 70000 2';
 
 describeLastRelease('values beside release', () => {
   test.each([
     [LAST_RELEASE, 'today'],
     ['today', LAST_RELEASE],
-  ] as const)('a node of %s exchanges plain bytes with an owner of %s', async (from, to) => {
-    const owner = await start(to, 'owner', newFile());
-    const caller = await start(from, 'caller', null, [owner.id]);
-    expect(await caller.run('call', 'owner')).toEqual([PLAIN, PLAIN, PLAIN]);
-    expect(await caller.run('put', 'a')).toEqual([PLAIN, PLAIN]);
-    expect(await caller.run('room')).toBe(PLAIN);
-    expect(await owner.run('heard')).toEqual([PLAIN]);
-    expect(await caller.run('large')).toEqual(['too_large', 'too_large']);
-    if (to === 'today') expect(await owner.run('large')).toEqual(['Uint8Array 1500000 0', 2]);
-  });
+  ] as const)(
+    'a node of %s exchanges `Buffer`s and large states with an owner of %s',
+    async (from, to) => {
+      const owner = await start(to, 'owner', newFile());
+      const caller = await start(from, 'caller', null, [owner.id]);
+      expect(await caller.run('call', 'owner')).toEqual([MARKED, MARKED, MARKED]);
+      expect(await caller.run('put', 'a')).toEqual([MARKED, MARKED]);
+      expect(await caller.run('room')).toBe(MARKED);
+      expect(await owner.run('heard')).toEqual([MARKED]);
+      expect(await caller.run('large')).toEqual(['Uint8Array 1500000 0', 2]);
+    },
+  );
 
-  test('after a rollback, stored `Buffer`s are read as plain bytes, and repeats are recognized', async () => {
+  test('after a rollback, stored `Buffer`s keep their class, and repeats are recognized', async () => {
     const file = newFile();
     const today = await start('today', 'today', file);
     expect(await today.run('put', 'a')).toEqual([MARKED, MARKED]);
     expect(await today.run('put', 'b')).toEqual([MARKED, MARKED]);
     await today.stop();
     const old = await start(LAST_RELEASE, 'old', file);
-    expect(await old.run('stateOf', 'a')).toBe(PLAIN);
-    expect(await old.run('put', 'a')).toEqual([PLAIN, PLAIN]);
+    expect(await old.run('stateOf', 'a')).toBe(MARKED);
+    expect(await old.run('put', 'a')).toEqual([MARKED, MARKED]);
     await old.stop();
     const again = await start('today', 'again', file);
     expect(await again.run('stateOf', 'b')).toBe(MARKED);

@@ -105,11 +105,11 @@ describeLastRelease('programs written for release', () => {
     expect(compile('examples')).toEqual([]);
   });
 
-  test('find each of the release’s commands and flags in today’s help, except two second names', () => {
+  test('find each of the release’s commands and flags in today’s help', () => {
     const commands = commandsOf(folder);
     expect(commands).toEqual(expect.arrayContaining(['ls entities', '--json']));
     const today = commandsOf(join(consumer.folder, 'node_modules/chartmesh'));
-    expect(commands.filter((command) => !today.includes(command))).toEqual(['page', 'ls letters']);
+    expect(commands.filter((command) => !today.includes(command))).toEqual([]);
   });
 
   test('compile against today’s package: the entities of the Next.js example', () => {

@@ -6,7 +6,7 @@ import { freePort } from '../support/free-port.ts';
 import { Program } from '../support/program.ts';
 import type { App, AppScene } from './app.ts';
 import { type Build, folderOf } from './member.ts';
-import { describeStores, SECRET, stop } from './mixed-cluster.ts';
+import { describePostgresClusters, describeStores, SECRET, stop } from './mixed-cluster.ts';
 import { describeRelease } from './release.ts';
 
 /** The newest release whose greeting is refused. */
@@ -167,3 +167,50 @@ for (const release of [OLD, '0.3.0'] as const) {
     });
   });
 }
+
+describeRelease(
+  OLD,
+  'a store that is in use by today’s node, and by a later node of release',
+  () => {
+    describeStores((openCluster) => {
+      test('the old node runs no entity, and today’s node keeps all data', async () => {
+        const site = await openCluster();
+        const today = await site.startApp('today', 'today', program);
+        expect(await addToAll(today)).toEqual(['fulfilled']);
+
+        const old = await site.startApp(OLD, 'old', program);
+        expect(await addToAll(old, 6_000)).toEqual(['rejected']);
+        await stop(old);
+        expect(await addToAll(today)).toEqual(['fulfilled']);
+        expect(site.effects().map(({ build }) => build)).toEqual(Array(40).fill('today'));
+      });
+    });
+  },
+);
+
+const LINKED = `
+  import { Cluster } from 'chartmesh';
+  import { postgresStore } from 'chartmesh/durable';
+  import pg from 'pg';
+  const [clusterSecret, nodeName, database] = process.argv.slice(1);
+  Cluster.events$.subscribe(({ type, reason }) => console.log(type, reason));
+  const store = postgresStore(new pg.Pool(JSON.parse(database)));
+  await Cluster.start({ nodeName, host: '127.0.0.1', clusterSecret, store, links: 'store' });
+  console.log('started');`;
+
+describeRelease(OLD, 'links through PostgreSQL, beside a node of release', () => {
+  describePostgresClusters((openCluster) => {
+    test.each([
+      [OLD, 'today'],
+      ['today', OLD],
+    ] as const)('if %s starts before %s, today’s node logs the remedy', async (...builds) => {
+      const database = JSON.stringify((await openCluster()).store);
+      const first = start(builds[0], LINKED, ['first', database]);
+      await first.until(/^started$/m);
+      const second = start(builds[1], LINKED, ['second', database]);
+      const today = builds[0] === 'today' ? first : second;
+      await expect.poll(() => today.stderr).toMatch(REMEDY);
+      expect(first.stdout + second.stdout).not.toContain('node.up');
+    });
+  });
+});

@@ -83,11 +83,22 @@ describe('an event for a room that a page retries with the same `once`', () => {
     expect(errors).toEqual([expect.stringContaining('has had 50000 events of pages')]);
   });
 
-  test('does not keep a large room from moving, because older stored replies are dropped with a warning', async () => {
+  test('is still recognized after a room has moved in several parts', async () => {
     const { ask, tell, stop, warnings } = await openClub('rooms', { nodes: 2 });
     for (let n = 1; n <= 50; n += 1) await ask('ann', PLAY, `${n}`);
     await tell({ type: 'fill', size: 3_998_000 });
     await stop('n2');
+    expect(await ask('ann', PLAY, '1')).toBe('1');
+    expect(warnings).not.toContain('CHARTMESH_RECEIPTS_DROPPED');
+  });
+
+  test('does not keep a large room from moving, because older stored replies are dropped with a warning', async () => {
+    const { ask, tell, stop, warnings } = await openClub('rooms', { nodes: 2 });
+    for (let n = 1; n <= 50; n += 1) await ask('ann', PLAY, `${n}`);
+    await tell({ type: 'fill', size: 63_998_000 });
+    await stop('n2');
+    // No page can get a state of that size.
+    await tell({ type: 'fill', size: 0 });
     expect(await ask('ann', PLAY, '50')).toBe('50');
     expect(warnings).toContain('CHARTMESH_RECEIPTS_DROPPED');
   });

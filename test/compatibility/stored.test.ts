@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { KindName } from './kinds.mjs';
 import type { Member } from './member.ts';
 import { ask, describeStores, snapshot } from './mixed-cluster.ts';
-import { describeUpgrades } from './release.ts';
+import { describeUpgrades, isSince } from './release.ts';
 
 /** For an ask that gets no answer before its process ends. */
 function askInVain(...args: Parameters<typeof ask>): void {
@@ -212,7 +212,9 @@ describeUpgrades('entities that their first event has created', '0.1.0-b', (rele
       for (const key of ['finished', 'forgotten'])
         await ask(old, 'orders', key, { type: 'add', text: 'a' });
       await ask(old, 'orders', 'finished', { type: 'close' });
-      expect(await ask(old, 'orders', 'finished', { type: 'add', text: 'b' })).toEqual(['a']);
+      expect(await ask(old, 'orders', 'finished', { type: 'add', text: 'b' })).toEqual(
+        isSince('2.0.0', release) ? { failed: 'finished' } : ['a'],
+      );
       await old.run(({ kinds }) => kinds.of('orders').forget('forgotten'));
       await old.kill();
 

@@ -203,14 +203,17 @@ describeRelease(OLD, 'links through PostgreSQL, beside a node of release', () =>
     test.each([
       [OLD, 'today'],
       ['today', OLD],
-    ] as const)('if %s starts before %s, today’s node logs the remedy', async (...builds) => {
-      const database = JSON.stringify((await openCluster()).store);
-      const first = start(builds[0], LINKED, ['first', database]);
-      await first.until(/^started$/m);
-      const second = start(builds[1], LINKED, ['second', database]);
-      const today = builds[0] === 'today' ? first : second;
-      await expect.poll(() => today.stderr).toMatch(REMEDY);
-      expect(first.stdout + second.stdout).not.toContain('node.up');
-    });
+    ] as const)(
+      'a node of %s refuses a later one of %s, and today’s node logs the remedy if it has dialled',
+      async (...builds) => {
+        const database = JSON.stringify((await openCluster()).store);
+        const first = start(builds[0], LINKED, ['first', database]);
+        await first.until(/^started$/m);
+        const second = start(builds[1], LINKED, ['second', database]);
+        await Promise.all([first.until(REFUSAL), second.until(REFUSAL)]);
+        if (builds[1] === 'today') await expect.poll(() => second.stderr).toMatch(REMEDY);
+        expect(first.stdout + second.stdout).not.toContain('node.up');
+      },
+    );
   });
 });

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** Calls the handlers of monitors. */
 
 import type { Actors } from '../actors/actors.ts';
@@ -28,6 +29,8 @@ export interface Monitor<TRef = Ref> {
   readonly ref: TRef;
   /** Stops the monitor. The handler is not called again, even for an event already in flight. */
   stop(): void;
+  /** Calls `stop` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export function downOf<TRef>(ref: TRef, reason: DownReason, detail: unknown): Down<TRef> {

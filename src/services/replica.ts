@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** Starts, replaces and stops the replicas of this node. */
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { Actors } from '../actors/actors.ts';
@@ -50,6 +51,11 @@ export class ServiceReplica {
     if (actor.methods === this.#methods && !actor.hasEnded)
       this.#stopped ??= drain(actor, timeoutMs);
     await this.#stopped;
+  }
+
+  /** Calls `stop` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
   }
 }
 

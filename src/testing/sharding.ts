@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** Tools for tests of programs with keyed requests, exported as `chartmesh/sharding/testing`. */
 
 import { memoryTransport } from '../sharding/carriers/memory.ts';
@@ -24,6 +25,8 @@ export interface TestNodes {
   readonly nodes: readonly Node[];
   /** Stops all nodes. Closing their transport stops the nodes too. */
   stop(): Promise<void>;
+  /** Calls `stop` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -53,5 +56,5 @@ export async function createTestCluster(
     await stop();
     throw error;
   }
-  return { nodes, stop };
+  return { nodes, stop, [Symbol.asyncDispose]: stop };
 }

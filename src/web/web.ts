@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** The handler: it checks where a request comes from and who makes it, and then routes it. */
 
 import { CLIENT } from '../client/limits.ts';
@@ -45,6 +46,8 @@ export interface Handler<TKinds = Record<string, Exposed>, TExtra = unknown> {
    * Clients reconnect to other processes.
    */
   close(): void;
+  /** Calls `close` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
   /** Exists as a type only, for `connect`. */
   readonly '~kinds'?: TKinds;
 }
@@ -218,6 +221,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   return Object.assign(handler, {
     read: (...args: Parameters<typeof read>) => runContained(() => read(...args)),
     close,
+    [Symbol.asyncDispose]: async () => close(),
   });
 }
 

@@ -117,3 +117,39 @@ function expectMarkedLinesRefused(compiler?: string): void {
     expect(consumer.tsc(compiler), file).toEqual([expect.stringContaining("'unknownName'")]);
   }
 }
+
+// The types of Node.js would bring the symbol along, so this consumer has none. The declarations that
+// need those types then have errors of their own.
+test.each(['.', './durable', './sharding', './sharding/testing', './testing', './web'])(
+  'the types of %s declare `Symbol.asyncDispose` for a project whose `lib` lacks it',
+  (entry) => {
+    const compilerOptions = { module: 'nodenext', lib: ['es2022'], types: [], noEmit: true };
+    consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+    consumer.write(
+      'main.ts',
+      `import 'chartmesh${entry.slice(1)}';\nSymbol.asyncDispose;\nmissing;`,
+    );
+    expect(consumer.tsc().filter((line) => /^main\.ts|dispos/i.test(line))).toEqual([
+      expect.stringContaining("Cannot find name 'missing'"),
+    ]);
+  },
+);
+
+test('a project with `lib: es2022` compiles `await using` for a node and for the handle of a kind', () => {
+  const compilerOptions = {
+    ...{ target: 'es2022', lib: ['es2022'], module: 'nodenext', types: ['node'] },
+    ...{ strict: true, noEmit: true },
+  };
+  consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+  consumer.write(
+    'main.ts',
+    `import { createCluster } from 'chartmesh';
+    import { defineKind, entities } from 'chartmesh/durable';
+    import { sequence } from 'chartmesh/machine';
+    await using cluster = createCluster();
+    const machine = sequence().step('run', () => 1).done();
+    await using jobs = entities(cluster, defineKind({ name: 'jobs', machine }));
+    await using job = jobs.get('a');`,
+  );
+  expect(consumer.tsc()).toEqual([expect.stringMatching(/^main\.ts\(7,.*TS2851/)]);
+});

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import { HandlerClosedError } from '../../errors/handlers.ts';
 import { onAbort } from '../../support/on-abort.ts';
 import { type InContext, keepContext } from '../../system/no-context.ts';
@@ -99,6 +100,11 @@ export class PerKey {
       if (this.#queues.size === 0) resolve();
     });
     return this.#closed;
+  }
+
+  /** Calls `close` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #runQueue(key: string, first: Job): Promise<void> {

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** The rules of all transports, on top of a carrier. The carrier only moves frames. */
 
 import type { OpenWork } from '../../actors/moving/departures.ts';
@@ -248,6 +249,11 @@ export class CarriedTransport implements Transport {
       timeOption(options, 'timeoutMs', { timeoutMs: SHARDING.closeTimeoutMs }, 0),
     );
     return this.#closed;
+  }
+
+  /** Calls `close` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** @internal */

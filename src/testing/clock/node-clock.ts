@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { Clock, Timer } from '../../ports.ts';
 import type { Due } from './event-heap.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
@@ -153,6 +154,11 @@ export class NodeClock implements Clock {
     this.#deliveries = 0;
     this.#held = [];
     this.#heldTurns = [];
+  }
+
+  /** Calls `stop` at the end of the block that declares this object with `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.stop();
   }
 
   /** Returns true if the event must wait for `thaw`. Used by `TestClock`. */

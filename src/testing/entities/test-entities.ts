@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** Runs kinds with faked steps on one simulated node, for ordinary tests of workflows. */
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { EntitiesOf } from '../../durable/entity-types.ts';
@@ -25,13 +26,7 @@ export interface TestEntitiesOptions<TKinds extends AnyKind = AnyKind> {
   readonly steps?: NoInfer<Fakes<TKinds, []>>;
 }
 
-/** The type of `Symbol.asyncDispose`, if the program's TypeScript libraries have it. */
-type AsyncDispose = typeof Symbol extends { readonly asyncDispose: infer T extends symbol }
-  ? T
-  : never;
-
-export interface TestEntities<TKinds extends AnyKind = AnyKind>
-  extends Record<AsyncDispose, () => Promise<void>> {
+export interface TestEntities<TKinds extends AnyKind = AnyKind> {
   /**
    * The entities of a kind, with the same methods as in production. Each call resolves once the
    * entities have done all the work that does not wait for a timer. `result()` also advances the
@@ -46,8 +41,10 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
    * scheduled time.
    */
   skip(ms: number): Promise<void>;
-  /** Ends the node. `await using` calls it too. */
+  /** Ends the node. */
   dispose(): Promise<void>;
+  /** Calls `dispose` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -95,7 +92,7 @@ export async function testEntities(options: object): Promise<object> {
       await driver.skip(ms);
     },
     dispose,
-    [Reflect.get(Symbol, 'asyncDispose')]: dispose,
+    [Symbol.asyncDispose]: dispose,
   };
 }
 

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 /** A whole cluster on a virtual clock and a simulated network. The same seed gives the same run. */
 
 import { systemClock } from '../../system/clock.ts';
@@ -232,6 +233,11 @@ export class Simulation extends SimulatedWorld {
     await this.advance(this.#longest(shutdownLimitMs));
     const left = this.leftovers();
     if (left.length > 0) throw this.record.error('leftovers', left.join('; '));
+  }
+
+  /** Calls `dispose` at the end of the block that declares this object with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.dispose();
   }
 
   /** Computed at every call, because a start may change the configuration. */

@@ -185,6 +185,8 @@ export interface Network {
   listen(at: SocketAddress, handlers: ListenHandlers): Listener;
   /** The address at which a run of a node accepts links through the store, or null. */
   storeAddressOf?(uid: string): SocketAddress | null;
+  /** Whether the permission model of Node.js forbids this process to use it. @internal */
+  readonly isDenied?: boolean | undefined;
 }
 
 /** The subset of pino's logger interface that chartmesh uses. */

@@ -11,7 +11,7 @@ import { openPageStreams } from './page-streams.ts';
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const NPM_ADVICE =
   'npm may have repeated the first one. To avoid that, start the program with `node`, ' +
-  'and not through `npm` or `npx`.';
+  'and not through `npm`, `npx` or a watcher other than `node --watch`.';
 const UNSTOPPED =
   'chartmesh: the process exits before its node has stopped, so its rooms and actors are lost, and ' +
   'its running steps are repeated. In your signal listener, await `Cluster.stop()` before the exit.';
@@ -223,6 +223,7 @@ class Shutdown {
   async #exitEarly(signal: Signal, beganAt: number): Promise<void> {
     const requests = this.#requests;
     const mayBeRepeat = systemClock.now() - beganAt < FIXED.repeatedSignalMs;
+    if (mayBeRepeat && signal === 'SIGINT' && isWatched()) return;
     // npm forwards a Ctrl-C, so the process gets it twice. The waits for peers and for connections
     // delay the stop, so they must equally delay the exit that this second signal causes.
     // A download or an HTTP/2 request may outlast that delay, and must not cost the node its stop.
@@ -288,6 +289,12 @@ function signalExitListeners(): number {
     Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
   ];
   return emitters.reduce((sum, emitter) => sum + (Number(emitter?.count) || 0), 0);
+}
+
+/** Whether the process runs under `node --watch`, which forwards a Ctrl-C as npm does. */
+function isWatched(): boolean {
+  // Deno needs a permission to read the environment.
+  return !process.versions.deno && process.env.WATCH_REPORT_DEPENDENCIES !== undefined;
 }
 
 /** Ends the process by the signal, so that an interrupted program does not look successful. */

@@ -123,7 +123,8 @@ export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
   const problem = versionProblem(runtime) ?? (leaksContexts() ? LEAKING_CONTEXTS : null);
   if (problem !== null) throw new InvalidClusterConfigError(problem);
   // Bun may accept the option `onread` without filling the buffer.
-  const network = contextFree(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
+  const tcp = tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' });
+  const network = contextFree({ ...tcp, isDenied: process.permission?.has('net') === false });
   return {
     actors,
     clock,

@@ -94,6 +94,12 @@ export function openFailureOf(error: unknown, file: string): ClusterError {
   const code = codeOf(cause);
   const setup = (problem: string, hint: string) =>
     new StoreSetupError(NAME, 'file', problem, hint, { cause });
+  if (fieldOf(cause, 'code') === 'ERR_ACCESS_DENIED') {
+    return setup(
+      `\`node --permission\` keeps this process from opening ${file} or flushing it to disk`,
+      'No flag allows fsync under the permission model. Run Node.js without `--permission`, or use postgresStore().',
+    );
+  }
   if (code === 'SQLITE_NOTADB') {
     return setup(
       `${file} is not a SQLite database`,

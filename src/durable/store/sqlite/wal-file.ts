@@ -55,7 +55,15 @@ export class WalFile {
     // flush of a checkpoint reaches the disk only with `checkpoint_fullfsync`.
     if (!connection.isShared) connection.exec(`pragma main.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
-    return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
+    const file = await open(`${connection.file}-wal`, 'r+');
+    try {
+      // The permission model of Node.js disables fsync. Fail now, and not after the first commit.
+      if (process.permission) await file.datasync();
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+    return new WalFile(file, clock, connection);
   }
 
   /**

@@ -125,9 +125,7 @@ function groupsBy(members: readonly Member[], nameOf: (member: Member) => string
   const groups = new Map<string, Member[]>();
   for (const member of members) {
     const name = nameOf(member);
-    const group = groups.get(name) ?? [];
-    group.push(member);
-    groups.set(name, group);
+    groups.getOrInsert(name, []).push(member);
   }
   return [...groups.values()];
 }

@@ -11,9 +11,7 @@ const known = new WeakMap<Chart, readonly number[]>();
 
 /** The id of each edge, in the order of `Chart.edges`. */
 export function edgeIdsOf(chart: Chart): readonly number[] {
-  const ids = known.get(chart) ?? computeIds(chart);
-  known.set(chart, ids);
-  return ids;
+  return known.getOrInsertComputed(chart, () => computeIds(chart));
 }
 
 export function edgeIdOf(transition: AnyTransitionDefinition): number | undefined {

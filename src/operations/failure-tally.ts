@@ -31,8 +31,7 @@ export class FailureTally {
   #texts = 0;
 
   add(kind: string, key: string, text: string): void {
-    const texts = this.#kinds.get(kind) ?? new Map<string, Alike>();
-    this.#kinds.set(kind, texts);
+    const texts = this.#kinds.getOrInsert(kind, new Map());
     if (!texts.has(text) && this.#texts < MAX_TEXTS) {
       texts.set(text, { key, count: 0, ids: [] });
       this.#texts += 1;

@@ -37,9 +37,7 @@ export class RunningCalls {
     for (const call of this.#calls) {
       const { slots } = call.method;
       if (!slots || !call.hangs(now)) continue;
-      const methods = hung.get(slots) ?? [];
-      methods.push(call.request.method);
-      hung.set(slots, methods);
+      hung.getOrInsert(slots, []).push(call.request.method);
     }
     return [...hung].flatMap(([{ size }, methods]) => (methods.length >= size ? methods : []));
   }

@@ -66,9 +66,9 @@ const contexts = new WeakMap<TlsCertificates, SecureContext>();
 export function secureContext(settings: TlsSettings): SecureContext {
   if (settings.kind === 'anonymous') return createSecureContext(ANONYMOUS);
   const { certificates } = settings;
-  const context = contexts.get(certificates) ?? createSecureContext(contextOptions(settings));
-  contexts.set(certificates, context);
-  return context;
+  return contexts.getOrInsertComputed(certificates, () =>
+    createSecureContext(contextOptions(settings)),
+  );
 }
 
 export function serverOptions(settings: TlsSettings): TlsOptions {

@@ -36,8 +36,7 @@ export class DirectoryWatch {
 type ListenersByName = Map<string, Listeners<void>>;
 
 function listen(all: ListenersByName, name: string, listener: () => void): () => void {
-  const listeners = all.get(name) ?? new Listeners<void>();
-  all.set(name, listeners);
+  const listeners = all.getOrInsertComputed(name, () => new Listeners<void>());
   const remove = listeners.add(listener);
   return () => {
     remove();

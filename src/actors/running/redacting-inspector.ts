@@ -29,8 +29,7 @@ export function redactingInspector(inspect: Inspect, isSecret: IsSecret): Inspec
     const source =
       'sourceRef' in event && event.actorRef instanceof ActorRefBase && event.sourceRef;
     const root = rootOf(source || event.actorRef);
-    const redactor = redactors.get(root) ?? new Redactor(root, isSecret);
-    redactors.set(root, redactor);
+    const redactor = redactors.getOrInsertComputed(root, () => new Redactor(root, isSecret));
     inspect(redactor.inspectionEvent(event));
   };
 }

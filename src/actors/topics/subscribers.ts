@@ -22,8 +22,7 @@ export class TopicSubscribers {
 
   messagesOf(name: string): Observable<unknown> {
     return eventsOf((listener) => {
-      const messages = this.#byName.get(name) ?? new Listeners();
-      this.#byName.set(name, messages);
+      const messages = this.#byName.getOrInsertComputed(name, () => new Listeners());
       const remove = messages.add(listener);
       return () => {
         remove();

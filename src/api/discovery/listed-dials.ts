@@ -61,8 +61,7 @@ export class ListedDials {
     let inFlight = [...this.#attempts.values()].filter(({ abort }) => abort !== null).length;
     for (const listed of wanted) {
       const first = { count: 0, nextAtMs: Number.NEGATIVE_INFINITY, failure: null, abort: null };
-      const attempts = this.#attempts.get(listed.uid) ?? first;
-      this.#attempts.set(listed.uid, attempts);
+      const attempts = this.#attempts.getOrInsert(listed.uid, first);
       const isDue = attempts.abort === null && this.#node.clock.now() >= attempts.nextAtMs;
       if (!isDue || inFlight >= maxConcurrent) continue;
       inFlight += 1;

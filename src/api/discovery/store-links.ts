@@ -26,10 +26,7 @@ export class StoreLinks implements Network {
   readonly resolver: Resolver;
   readonly #ports: Ports;
   readonly #options: StoreLinksOptions;
-  #resolveStopped = () => {};
-  readonly #stopped = new Promise<void>((resolve) => {
-    this.#resolveStopped = resolve;
-  });
+  readonly #stopped = Promise.withResolvers<void>();
   #mailbox: Mailbox | null = null;
   #running: { readonly loop: ExchangeLoop; readonly network: Network } | null = null;
   /** Null while this node does not listen. */
@@ -117,12 +114,12 @@ export class StoreLinks implements Network {
 
   /** Called when the node has stopped and closed its links. */
   stopped(): void {
-    this.#resolveStopped();
+    this.#stopped.resolve();
   }
 
   /** Waits for `stopped`, and sends the last packets. Never rejects. */
   async close(): Promise<void> {
-    await this.#stopped;
+    await this.#stopped.promise;
     await this.#running?.loop.close();
   }
 }

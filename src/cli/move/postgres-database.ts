@@ -170,9 +170,7 @@ export class PostgresDatabase implements Database {
    * insert it and to verify it.
    */
   #listsOf(table: string, rows: readonly SourceRow[]): readonly Buffer[] {
-    const lists = this.#lists.get(rows) ?? listsOf(this.#columnsIn(table, rows), rows);
-    this.#lists.set(rows, lists);
-    return lists;
+    return this.#lists.getOrInsertComputed(rows, () => listsOf(this.#columnsIn(table, rows), rows));
   }
 
   #columnsIn(table: string, [first = {}]: readonly SourceRow[]): readonly Column[] {

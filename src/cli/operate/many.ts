@@ -201,9 +201,8 @@ async function idsOf(pages: AsyncIterable<Page>) {
   let hasQueued = false;
   for await (const { kind, rows } of pages) {
     for (const { key } of rows) ids.add(`${kind}/${key}`);
-    const own = states.get(kind) ?? new Map<string, number>();
+    const own = states.getOrInsert(kind, new Map());
     for (const { state } of rows) own.set(state, (own.get(state) ?? 0) + 1);
-    states.set(kind, own);
     hasQueued ||= rows.some(({ isQueued }) => isQueued);
     if (ids.size > MAX_SELECTED) {
       throw new UsageError(

@@ -17,28 +17,23 @@ export const adopt: StoreCommand = {
     const fault = environment && environmentFault(environment);
     if (fault) throw new UsageError(`ENVIRONMENT ${fault}`);
     const cluster = call.flags['cluster-name'] ?? CLUSTER_DEFAULTS.CLUSTER_NAME;
-    const { store, label, close } = await openStore(call.store);
-    try {
-      const session = await store.open(cluster, systemClock, { mustExist: true });
-      const shards = await session.shards().finally(() => session.close());
-      if (shards.length === 0) {
-        const hint = 'Check --store and --cluster-name.';
-        call.warn(
-          new NotFoundError(`${label} has no kind of the cluster ${preview(cluster)}`, hint),
-        );
-      }
-      const owner = environment ? `the environment ${preview(environment)}` : 'no environment';
-      const nodes = environment ? 'Its nodes' : 'Any node';
-      await confirm(call, [
-        `${label} will belong to ${owner}.`,
-        `${nodes} will then run the due delays, waiting messages and unfinished steps in it.`,
-      ]);
-      const options = { mustExist: true, environment, adopts: true };
-      await (await store.open(cluster, systemClock, options)).close();
-      call.printer.say([`${label} belongs to ${owner}`], { store: label, cluster, environment });
-      return 0;
-    } finally {
-      await close();
+    await using opened = await openStore(call.store);
+    const { store, label } = opened;
+    const session = await store.open(cluster, systemClock, { mustExist: true });
+    const shards = await session.shards().finally(() => session.close());
+    if (shards.length === 0) {
+      const hint = 'Check --store and --cluster-name.';
+      call.warn(new NotFoundError(`${label} has no kind of the cluster ${preview(cluster)}`, hint));
     }
+    const owner = environment ? `the environment ${preview(environment)}` : 'no environment';
+    const nodes = environment ? 'Its nodes' : 'Any node';
+    await confirm(call, [
+      `${label} will belong to ${owner}.`,
+      `${nodes} will then run the due delays, waiting messages and unfinished steps in it.`,
+    ]);
+    const options = { mustExist: true, environment, adopts: true };
+    await (await store.open(cluster, systemClock, options)).close();
+    call.printer.say([`${label} belongs to ${owner}`], { store: label, cluster, environment });
+    return 0;
   },
 };

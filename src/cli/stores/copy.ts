@@ -28,22 +28,19 @@ export const copy: StoreCommand = {
     if (flags['cluster-name'] !== undefined) {
       throw new UsageError('copy always copies all clusters in the file: leave out --cluster-name');
     }
-    const [from, to] = [await openStore(file), await openStore(url)];
+    await using from = await openStore(file);
+    await using to = await openStore(url);
     const line = new ProgressLine(around.stderr, flags.json);
-    try {
-      const tables = await copyAll(from, to, line).finally(line.clear);
-      const rows = Object.entries(tables).filter(([, count]) => count > 0);
-      const lines = rows.map(([table, count]) => `${table}: ${counted(count, 'row')}`);
-      // Mention the option `schema`, because nodes without it would not find the tables, and would
-      // create empty ones.
-      const schema = to.postgres?.schema;
-      const option = schema ? ` with postgresStore(pool, { schema: ${preview(schema)} })` : '';
-      const last = `copied and verified; start the nodes on ${to.label}${option}, and none on the file`;
-      printer.say([...lines, last], { from: from.label, to: to.label, tables });
-      return 0;
-    } finally {
-      await Promise.all([from.close(), to.close()]);
-    }
+    const tables = await copyAll(from, to, line).finally(line.clear);
+    const rows = Object.entries(tables).filter(([, count]) => count > 0);
+    const lines = rows.map(([table, count]) => `${table}: ${counted(count, 'row')}`);
+    // Mention the option `schema`, because nodes without it would not find the tables, and would
+    // create empty ones.
+    const schema = to.postgres?.schema;
+    const option = schema ? ` with postgresStore(pool, { schema: ${preview(schema)} })` : '';
+    const last = `copied and verified; start the nodes on ${to.label}${option}, and none on the file`;
+    printer.say([...lines, last], { from: from.label, to: to.label, tables });
+    return 0;
   },
 };
 

@@ -35,8 +35,7 @@ export function linesOf(chart: Chart): readonly Line[] {
     for (const to of targetsOf(edge, parents)) {
       if (to === edge.from) continue;
       const id = `${edge.from}>${to}`;
-      const line = lines.get(id) ?? { id, from: edge.from, to, edges: [], labels: [] };
-      lines.set(id, line);
+      const line = lines.getOrInsert(id, { id, from: edge.from, to, edges: [], labels: [] });
       line.edges = [...line.edges, index];
       if (!line.labels.some((known) => known.text === text)) line.labels = [...line.labels, label];
     }

@@ -75,9 +75,7 @@ export class GuessedStores {
   forwarding(kind: string): Promise<void> | null {
     const guess = this.#guesses.get(kind);
     if (guess === undefined || !this.#isWrong(kind, guess)) return null;
-    const forwarding = this.#forwarding.get(kind) ?? this.#forward(kind, guess);
-    this.#forwarding.set(kind, forwarding);
-    return forwarding;
+    return this.#forwarding.getOrInsertComputed(kind, () => this.#forward(kind, guess));
   }
 
   async #forward(kind: string, guess: Guess): Promise<void> {

@@ -58,8 +58,7 @@ export class Peers {
   }
 
   add(node: string, leaseId: LeaseId | null): void {
-    const leaseIds = this.#leaseIds.get(node) ?? new Set();
-    this.#leaseIds.set(node, leaseIds);
+    const leaseIds = this.#leaseIds.getOrInsert(node, new Set());
     if (leaseId !== null) leaseIds.add(leaseId);
     const [oldest] = leaseIds;
     if (oldest !== undefined && leaseIds.size > MAX_LEASES_PER_NODE) leaseIds.delete(oldest);

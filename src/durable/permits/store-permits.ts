@@ -101,8 +101,10 @@ export class StorePermits implements PermitSource {
     const { limit } = step;
     if (limit === undefined) return this.#local.of(step, name, clock);
     if (step.isChosen && kind !== undefined) {
-      const chosen = this.#chosenByKind.get(kind) ?? new ChosenLimits(kind, this.#host);
-      this.#chosenByKind.set(kind, chosen);
+      const chosen = this.#chosenByKind.getOrInsertComputed(
+        kind,
+        () => new ChosenLimits(kind, this.#host),
+      );
       chosen.note(limit);
     }
     const permits = this.#limits.get(limit.name) ?? this.#add(limit.name);

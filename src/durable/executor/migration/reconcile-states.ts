@@ -33,9 +33,7 @@ export const pathString = ({ path }: { readonly path: Path }): string => path.jo
 const charts = new WeakMap<AnyStateMachine, Chart>();
 
 export function chartOf(machine: AnyStateMachine): Chart {
-  const chart = charts.get(machine) ?? new Chart(coreOf(machine).root);
-  charts.set(machine, chart);
-  return chart;
+  return charts.getOrInsertComputed(machine, () => new Chart(coreOf(machine).root));
 }
 
 export class Chart {

@@ -56,8 +56,10 @@ export class MemoryStore implements EntityStore {
     if (fate?.('open', cluster, clock)?.lost || !isReachable(clock)) {
       throw new StoreError(this.name, 'unreachable', 'undone');
     }
-    const tables = this.#clusters.get(cluster) ?? createTables?.() ?? new MemoryTables();
-    this.#clusters.set(cluster, tables);
+    const tables = this.#clusters.getOrInsertComputed(
+      cluster,
+      () => createTables?.() ?? new MemoryTables(),
+    );
     const server: MemoryServer = {
       clock: own,
       listeners: this.#listeners,

@@ -129,10 +129,8 @@ export class FeedScheduler {
   async begin(queue: string): Promise<FeedTransaction> {
     const { clock } = this.#file;
     const before = this.#last;
-    let release = () => {};
-    this.#last = new Promise((resolve) => {
-      release = resolve;
-    });
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    this.#last = promise;
     await before;
     try {
       const connection = await this.#lock();

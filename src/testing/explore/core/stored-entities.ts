@@ -67,8 +67,9 @@ export class StoredEntities {
       generations,
       revision,
     });
-    const changes = described.get(write) ?? changesOf(write, before?.write, this.normalize);
-    described.set(write, changes);
+    const changes = described.getOrInsertComputed(write, () =>
+      changesOf(write, before?.write, this.normalize),
+    );
     this.latest = changes.entity;
     return changes;
   }

@@ -1,6 +1,11 @@
 /** An error as nodes send it, and as stores keep it. */
+
+import type { NestedFields } from '../errors/nested.ts';
+import { copyOfNested } from '../errors/nested-copy.ts';
 import { isError } from '../errors/short-text.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
+import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
+import { temporalParts } from './temporal-parts.ts';
 
 /** The number of values of an error on the wire. */
 export const ERROR_FIELDS = 4;
@@ -40,16 +45,26 @@ const MAX_FIELD_DEPTH = 16;
 /** For an error read from a store: the names of the fields that were dropped as not plain data. */
 export const leftOutFields = new WeakMap<Error, readonly string[]>();
 
+/** A level of nested errors takes an extension, an object and an array. */
+const DEPTH_PER_LEVEL = 3;
+
+/** The nested errors of an error at this depth of a value, as far as they fit below it. */
+export function nestedWithin(error: Error, depth: number): NestedFields | null {
+  const maxDepth = Math.floor((MAX_PAYLOAD_DEPTH - depth) / DEPTH_PER_LEVEL) - 1;
+  return maxDepth < 0 ? null : copyOfNested(error, { maxDepth });
+}
+
 /**
  * Returns the parts of an error that a store keeps in addition to `ErrorFields`: its own fields
  * that are plain data, the name of its built-in class, and the names of its other fields. The
- * result is empty for an error that has none of these.
+ * result is empty for an error that has none of these. `nested` stands in for nested errors that
+ * are not among those fields.
  */
-export function storedErrorParts(error: Error): readonly unknown[] {
-  const fields = Object.fromEntries(plainFieldsOf(error));
+export function storedErrorParts(error: Error, nested: NestedFields | null): readonly unknown[] {
+  const fields = { ...nested, ...Object.fromEntries(plainFieldsOf(error)) };
   const names = [...ownFieldsOf(error).map(([key]) => key), ...(leftOutFields.get(error) ?? [])];
   const builtIn = ERROR_CLASSES.find((each) => error instanceof each);
-  if (builtIn === undefined && names.length === 0) return [];
+  if (builtIn === undefined && names.length === 0 && nested === null) return [];
   return [fields, builtIn?.name, [...new Set(names)].filter((key) => !Object.hasOwn(fields, key))];
 }
 
@@ -88,7 +103,7 @@ function dataIn(value: object): readonly unknown[] | null {
   if (isPlainPrototype(Object.getPrototypeOf(value))) {
     return Object.hasOwn(value, '__proto__') ? null : Object.values(value);
   }
-  if (isBytes(value) || isDate(value)) return [];
+  if (isBytes(value) || isDate(value) || temporalParts(value)) return [];
   if (isMap(value)) return [...value.keys(), ...value.values()];
   if (isSet(value)) return [...value];
   return isError(value) ? [value.cause, ...ownFieldsOf(value).map(([, field]) => field)] : null;

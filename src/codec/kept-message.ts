@@ -60,6 +60,7 @@ export class KeptMessage<T = unknown> {
   objects = 0;
   costly = 0;
   classes = '';
+  hasTemporal = false;
   #value: T;
   /** Whether `#value` needs no further copy, because it is one, or will not be sent again. */
   #isKept = false;

@@ -13,6 +13,7 @@ import { MalformedError } from './malformed.ts';
 import { maxObjectsIn } from './message-size.ts';
 import { forceDictionaryMode, isNumbered } from './numbered-keys.ts';
 import { errorOf, storedErrorOf, wideInteger } from './special.ts';
+import { temporalOf, UnsupportedValueError } from './temporal-parts.ts';
 import { checkKey, keyAt, textAt } from './texts.ts';
 
 const NOTHING = Buffer.alloc(0);
@@ -41,6 +42,8 @@ export class Reader {
   #isStored = false;
   /** The byte strings of the current value, which a mark may turn into `Buffer`s. */
   #byteStrings: Uint8Array[] | null = null;
+  /** Thrown at the end of the current value, so that the next message can still be read. */
+  #unsupported: UnsupportedValueError | null = null;
 
   /**
    * With `foreign` null, the reader accepts only plain values and `undefined`. `now` returns
@@ -69,6 +72,7 @@ export class Reader {
     this.#allow(maxValues, maxValues, maxValues);
     this.#isStored = false;
     this.#byteStrings = null;
+    this.#unsupported = null;
     this.#collections.begin();
   }
 
@@ -154,7 +158,7 @@ export class Reader {
     const value = this.#value(0);
     if (this.#byteStrings === null) return value;
     applyClasses(this.#byteStrings, classes ?? this.#mark());
-    this.#byteStrings = null;
+    this.#endValue();
     return value;
   }
 
@@ -166,8 +170,15 @@ export class Reader {
       values.push(this.#value(0));
       if (this.#byteStrings !== null) applyClasses(this.#byteStrings, this.#mark());
     }
-    this.#byteStrings = null;
+    this.#endValue();
     return values;
+  }
+
+  #endValue(): void {
+    const unsupported = this.#unsupported;
+    this.#byteStrings = null;
+    this.#unsupported = null;
+    if (unsupported) throw unsupported;
   }
 
   /** Reads the classes in a mark, if one follows. */
@@ -371,6 +382,8 @@ export class Reader {
         return this.#collections.set(this.#parts(behind, depth));
       case EXT.error:
         return (this.#isStored ? storedErrorOf : errorOf)(this.#parts(behind, depth));
+      case EXT.temporal:
+        return this.#temporal(this.#parts(behind, depth));
       case EXT.foreign: {
         const value = this.#foreign.fromParts(this.#parts(behind, depth));
         if (value === undefined) throw new MalformedError('a reference is invalid');
@@ -389,6 +402,16 @@ export class Reader {
       parts.push(this.#value(depth + 1));
     }
     return parts;
+  }
+
+  #temporal(parts: readonly unknown[]): unknown {
+    if (this.#unsupported) return undefined;
+    const value = temporalOf(parts);
+    if (!(value instanceof UnsupportedValueError)) return value;
+    this.#unsupported = value;
+    // This sends `value` to `#endValue`, without another check for plain values.
+    this.#byteStrings ??= [];
+    return undefined;
   }
 
   #timestamp(length: number): Date {

@@ -5,6 +5,7 @@ import { plainFieldsOf } from './error-fields.ts';
 import { join, type Part, type PayloadFault, partsOf, stepTo } from './payload-fault.ts';
 import { isBytes } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
+import { temporalParts } from './temporal-parts.ts';
 import type { SizeLimits } from './writer.ts';
 
 /** The reported path descends into a part as long as that holds this share of the whole. */
@@ -95,7 +96,10 @@ class SizeEstimator {
       for (const item of value) size += this.sizeOf(item);
     } else if (isPlain(value)) {
       for (const key in value) size += this.sizeOf(key) + this.sizeOf(value[key]);
-    } else for (const [, part] of stepsOf(value)) size += this.sizeOf(part);
+    } else {
+      for (const part of temporalParts(value) ?? []) size += this.sizeOf(part);
+      for (const [, part] of stepsOf(value)) size += this.sizeOf(part);
+    }
     return size;
   }
 }

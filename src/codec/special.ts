@@ -1,4 +1,6 @@
 /** Builds values which MessagePack does not know from their parts. */
+
+import { nestedFieldsIn, nestedFieldsOf, withNested } from '../errors/nested.ts';
 import { ERROR_CLASSES, ERROR_FIELDS, leftOutFields } from './error-fields.ts';
 import { MalformedError } from './malformed.ts';
 
@@ -10,7 +12,14 @@ export function wideInteger(hex: unknown): bigint {
   return found[1] === '-' ? -size : size;
 }
 
-export function errorOf([name, message, code, cause]: readonly unknown[]): Error {
+/** Rebuilds the error of a message. */
+export function errorOf(parts: readonly unknown[]): Error {
+  return withNested(bareErrorOf(parts), nestedFieldsIn(parts[ERROR_FIELDS]));
+}
+
+function bareErrorOf(parts: readonly unknown[]): Error {
+  const [name, message, code, given, , , , isSummary] = parts;
+  const cause = isSummary === true ? undefined : given;
   if (typeof name !== 'string' || typeof message !== 'string') {
     throw new MalformedError('an error has no name or message');
   }
@@ -22,15 +31,19 @@ export function errorOf([name, message, code, cause]: readonly unknown[]): Error
 
 /** Rebuilds a stored error, including the fields and the class from `storedErrorParts`. */
 export function storedErrorOf(parts: readonly unknown[]): Error {
-  const error = errorOf(parts);
-  const [fields, className, leftOut] = parts.slice(ERROR_FIELDS);
+  const [fields, className, leftOut, isSummary] = parts.slice(ERROR_FIELDS);
+  // Only the form of a message has this part. A posted event is stored in that form.
+  if (isSummary !== undefined) return errorOf(parts);
+  const error = bareErrorOf(parts);
   const builtIn = ERROR_CLASSES.find(({ name }) => name === className);
   if (builtIn) Object.setPrototypeOf(error, builtIn.prototype);
   if (Array.isArray(leftOut) && leftOut.length > 0) leftOutFields.set(error, leftOut.map(String));
   if (typeof fields !== 'object' || fields === null) return error;
+  const named = { ...fields, name: builtIn === AggregateError ? builtIn.name : error.name };
+  const nested = nestedFieldsOf(named);
   for (const [key, value] of Object.entries(fields)) {
-    const enumerable = key !== 'errors' || builtIn !== AggregateError;
+    const enumerable = nested === null || !Object.hasOwn(nested, key);
     Object.defineProperty(error, key, { value, enumerable, configurable: true, writable: true });
   }
-  return error;
+  return withNested(error, nested);
 }

@@ -57,15 +57,17 @@ export class InvalidArgumentError extends ClusterError {
 export type Delivered = 'no' | 'maybe' | 'yes';
 
 const SENDABLE_HINT =
-  'Send JSON data, undefined, Date, Uint8Array, Map, Set, BigInt, Error, or references to actors.';
+  'Send JSON data, undefined, Date, Temporal values, Uint8Array, Map, Set, BigInt, Error, or references to actors.';
 
 /**
  * A message contains a value that cannot be serialized. Nothing was sent.
  *
- * A message may hold JSON data, `undefined`, Date, Uint8Array, Buffer, Map, Set, BigInt, NaN,
- * infinities, references, and errors with their name, message, code and up to eight causes. Cycles,
- * functions, symbols and other classes are refused. A subclass arrives as its base class, though an
- * error keeps its `name`. -0 arrives as 0, and an object that occurs twice arrives as two objects.
+ * A message may hold JSON data, `undefined`, Date, Temporal values, Uint8Array, Buffer, Map, Set,
+ * BigInt, NaN, infinities, references, and errors with their name, message, code, up to eight
+ * causes, and up to 32 errors that are nested in an `AggregateError` or a `SuppressedError`.
+ * Cycles, functions, symbols and other classes are refused. A subclass arrives as its base class,
+ * though an error keeps its `name`. -0 arrives as 0, and an object that occurs twice arrives as two
+ * objects.
  *
  * A message has at most `limits.maxMessageBytes` including its header, so a file of 1 MiB does not
  * fit the default. Because decoding them is costly, it also has at most 22,000 errors and

@@ -2,7 +2,7 @@
 import { type Cause, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
 import { ShardingError } from './sharding.ts';
-import { isError } from './short-text.ts';
+import { isError, thrownText } from './short-text.ts';
 
 /** The handler ran longer than `handlerTimeoutMs`. Its signal has been aborted. */
 export class HandlerTimeoutError extends ShardingError {
@@ -142,7 +142,7 @@ export class ActorEndedError extends ShardingError {
 
   constructor(reason: 'failed' | 'stopped', delivered: Delivered, options?: Cause) {
     const cause = options?.cause;
-    const detail = isError(cause) ? `: ${cause.message}` : '';
+    const detail = isError(cause) ? `: ${thrownText(cause)}` : '';
     super(`The actor of the key ${reason === 'failed' ? 'failed' : 'ended'}${detail}`, options);
     this.reason = reason;
     this.delivered = delivered;

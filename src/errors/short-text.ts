@@ -1,6 +1,12 @@
 import { types } from 'node:util';
 import { preview } from '../errors.ts';
-import { explainedText, safely, stringOf } from './explained-text.ts';
+import {
+  explainedText,
+  safely,
+  stringOf,
+  wholeNestedText,
+  withNestedText,
+} from './explained-text.ts';
 
 export { explainedText, shortened } from './explained-text.ts';
 
@@ -20,7 +26,14 @@ export function redactedTextOf(thrown: unknown, hide: (text: string) => string):
 
 /** Like `redactedTextOf`, but without the error's name. */
 export function thrownText(thrown: unknown, hide = (text: string) => text): string {
-  return safely(() => hide(isError(thrown) ? thrown.message : stringOf(thrown)));
+  return safely(() =>
+    hide(isError(thrown) ? withNestedText(thrown.message, thrown) : stringOf(thrown)),
+  );
+}
+
+/** Describes only the errors inside an `AggregateError` or a `SuppressedError`. */
+export function nestedText(thrown: unknown): string {
+  return safely(() => wholeNestedText(thrown));
 }
 
 /** Like `explainedText`, but begins with the error's name. */

@@ -5,6 +5,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { secretsOfActor } from '../redaction/quoted-secrets.ts';
 import { hidden, type IsSecret } from '../redaction/redaction.ts';
+import { isTemporal } from '../support/temporal.ts';
 
 const CONTEXT = 'context.';
 
@@ -95,6 +96,6 @@ function partOf(value: unknown, name: string): unknown {
 /** The text that selects a value. Undefined for objects and lists, which cannot be typed. */
 function typedForm(value: unknown): string | undefined {
   if (value === undefined) return undefined;
-  if (typeof value !== 'object' || value === null) return String(value);
+  if (typeof value !== 'object' || value === null || isTemporal(value)) return String(value);
   return isDate(value) ? String(value.toJSON()) : undefined;
 }

@@ -1,6 +1,7 @@
 /** The rule by which chartmesh hides secrets in each error that it logs or prints. */
 import { isDate } from '../codec/realm.ts';
 import { isCollection, Walk } from '../codec/walk.ts';
+import { nestedFieldsOf } from '../errors/nested.ts';
 import { isError, redactedTextOf } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
@@ -71,7 +72,9 @@ export class ErrorRedactor {
     const { message, code, cause, errors } = fieldsOf(error);
     // The copy lacks the class, so its name must say what the class was.
     const name = (error.name === 'Error' && error.constructor?.name) || error.name;
-    const given = Object.entries({ code, cause, errors }).filter(([, each]) => each !== undefined);
+    const given = Object.entries({ code, cause, errors, ...nestedFieldsOf(error) }).filter(
+      ([, each]) => each !== undefined,
+    );
     const fields = enter(error, {
       ...ownFields(error),
       name,

@@ -2,9 +2,12 @@
 
 import { isDate, isMap, isSet } from '../codec/realm.ts';
 import { isCollection, Walk } from '../codec/walk.ts';
+import { withNestedText } from '../errors/explained-text.ts';
+import { nestedFieldsOf } from '../errors/nested.ts';
 import { isError, shortened, textOf } from '../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
+import { isTemporal } from '../support/temporal.ts';
 import { isRequest, isResponse, requestLine } from './http-requests.ts';
 import { type Secrets, withoutQuoted } from './quotations.ts';
 import { HIDDEN, redactedText, withoutUrlPasswords } from './redacted-text.ts';
@@ -122,11 +125,13 @@ export function shown(value: unknown, isSecret: IsSecret, quoted: Secrets = []):
     if (typeof part === 'number') return Number.isFinite(part) ? part : String(part);
     if (typeof part !== 'object' || part === null) return part;
     if (isDate(part)) return Number.isNaN(part.getTime()) ? 'no date' : part.toISOString();
+    if (isTemporal(part)) return String(part);
     if (ArrayBuffer.isView(part)) return `${part.byteLength} bytes`;
     if (isMap(part)) return shownFields(part, [...part], enter);
     if (Array.isArray(part) || isSet(part)) return shownList(part, [...part], enter);
     if (isError(part)) {
-      const message = redactedText(withoutQuoted(part.message, quoted), isSecret);
+      const whole = withNestedText(part.message, part);
+      const message = redactedText(withoutQuoted(whole, quoted), isSecret);
       return `${part.name}: ${shortened(message)}`;
     }
     const id: unknown = isPlain(part) ? undefined : Reflect.get(part, 'id');
@@ -211,7 +216,8 @@ export function hidden(
   const convert = (part: unknown, enter: Enter): unknown => {
     if (!isError(part)) return isData(part) ? enter(part) : part;
     const { name, message, cause } = part;
-    return enter(part, { ...part, name, message, ...(cause !== undefined && { cause }) });
+    const inner = { ...(cause !== undefined && { cause }), ...nestedFieldsOf(part) };
+    return enter(part, { ...part, name, message, ...inner });
   };
   return redacted(value, isSecret, {
     walk: decodedWalk(() => HIDDEN),

@@ -4,12 +4,12 @@
  * node's table of actors, through which subscribers observe it.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
 import type { ActorState, EndReason, LocalActor } from '../actors/association/actor-table.ts';
 import type { ReplyTo } from '../actors/association/reply-to.ts';
 import { polled } from '../actors/moving/polled.ts';
 import type { SavedState } from '../actors/moving/state-codec.ts';
+import { isEqual } from '../codec/visible.ts';
 import { MOVES } from '../limits/moves.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { LOSSES } from '../sharding/carriers/mesh/move-reports.ts';
@@ -146,7 +146,7 @@ export class Room implements HeldKey, LocalActor, MachineOwner {
     const { codec } = this.host;
     const plain = (request: unknown) => codec.decode(codec.contentOf(request));
     const own = this.#creation && codec.read(REQUEST, this.#creation.input);
-    return isDeepStrictEqual(plain(own), plain([input]));
+    return isEqual(plain(own), plain([input]));
   }
 
   /**

@@ -1,3 +1,5 @@
+import { withNested } from '../errors/nested.ts';
+import { copyOfNested } from '../errors/nested-copy.ts';
 import { isError, redactedTextOf } from '../errors/short-text.ts';
 import { fieldsOf } from '../fields.ts';
 
@@ -6,7 +8,8 @@ const MAX_CAUSES = 8;
 
 /**
  * Copies an exception for the caller, who will probably log it. The copy has only the name,
- * message, code and causes, because other fields may hold credentials. `hide` redacts each message.
+ * message, code, causes and nested errors, because other fields may hold credentials. `hide`
+ * redacts each message.
  */
 export function sentError(thrown: unknown, hide: (text: string) => string, depth = 0): Error {
   try {
@@ -16,6 +19,7 @@ export function sentError(thrown: unknown, hide: (text: string) => string, depth
     const options =
       inner != null && depth < MAX_CAUSES ? { cause: sentError(inner, hide, depth + 1) } : {};
     const copy = new Error(redactedTextOf(isError(thrown) ? message : thrown, hide), options);
+    withNested(copy, copyOfNested(thrown, { hide }));
     const hasCode = typeof code === 'string' || typeof code === 'number';
     return Object.assign(copy, isError(thrown) && { name }, hasCode && { code });
   } catch {

@@ -1,6 +1,6 @@
 /**
  * Whether synchronous code reads the current date. JavaScript has no other way to observe that than
- * to replace the global `Date` meanwhile. The code gets the real values.
+ * to replace the global `Date` and `Temporal.Now` meanwhile. The code gets the real values.
  */
 export function readsDate(run: () => void): boolean {
   const original = Date;
@@ -15,11 +15,21 @@ export function readsDate(run: () => void): boolean {
       return Reflect.construct(target, args);
     },
   });
+  const temporal = typeof Temporal === 'undefined' ? { Now: {} } : Temporal;
+  const { Now } = temporal;
+  const watchedNow = new Proxy(Now, {
+    get: (target, name) => {
+      hasRead = true;
+      return Reflect.get(target, name);
+    },
+  });
   Reflect.set(globalThis, 'Date', watched);
+  Reflect.set(temporal, 'Now', watchedNow);
   try {
     run();
   } finally {
     Reflect.set(globalThis, 'Date', original);
+    Reflect.set(temporal, 'Now', Now);
   }
   return hasRead;
 }

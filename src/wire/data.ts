@@ -5,6 +5,7 @@
 
 import { MalformedError } from '../codec/malformed.ts';
 import type { Reader } from '../codec/reader.ts';
+import { UnsupportedValueError } from '../codec/temporal-parts.ts';
 import type { Writer } from '../codec/writer.ts';
 import type { Bytes } from '../ports.ts';
 
@@ -29,6 +30,8 @@ export interface DataSink {
   replied(ask: number, payload: unknown): void;
   failed(ask: number, payload: unknown): void;
   cancelled(ask: number): void;
+  /** This runtime cannot create a value of the message. A number that it lacks is 0. */
+  unreadable?(code: number, target: number, ask: number, error: Error): void;
   /** The peer has sent this number of messages so far. */
   tallied(count: number): void;
   /** Called after each message, whose handler may have taken long. */
@@ -78,34 +81,41 @@ export function readData(body: Bytes, reader: Reader, sink: DataSink): string | 
 
 function readMessage(reader: Reader, sink: DataSink): void {
   const code = reader.number();
-  switch (code) {
-    case DATA.send: {
-      const target = reader.number();
-      const unread = reader.unreadBytes();
-      const payload = reader.value();
-      return sink.sent(target, payload, unread - reader.unreadBytes());
+  let target = 0;
+  let ask = 0;
+  try {
+    switch (code) {
+      case DATA.send: {
+        target = reader.number();
+        const unread = reader.unreadBytes();
+        const payload = reader.value();
+        return sink.sent(target, payload, unread - reader.unreadBytes());
+      }
+      case DATA.ask: {
+        target = reader.number();
+        ask = readAsk(reader);
+        const timeoutMs = reader.number();
+        const unread = reader.unreadBytes();
+        const payload = reader.value();
+        return sink.asked(target, ask, timeoutMs, payload, unread - reader.unreadBytes());
+      }
+      case DATA.reply: {
+        ask = readAsk(reader);
+        return sink.replied(ask, reader.value());
+      }
+      case DATA.fail: {
+        ask = readAsk(reader);
+        return sink.failed(ask, reader.value());
+      }
+      case DATA.cancel:
+        return sink.cancelled(readAsk(reader));
+      case DATA.tally:
+        return sink.tallied(readAsk(reader));
+      default:
+        throw new MalformedError(`data message ${code} is not known`);
     }
-    case DATA.ask: {
-      const target = reader.number();
-      const ask = readAsk(reader);
-      const timeoutMs = reader.number();
-      const unread = reader.unreadBytes();
-      const payload = reader.value();
-      return sink.asked(target, ask, timeoutMs, payload, unread - reader.unreadBytes());
-    }
-    case DATA.reply: {
-      const ask = readAsk(reader);
-      return sink.replied(ask, reader.value());
-    }
-    case DATA.fail: {
-      const ask = readAsk(reader);
-      return sink.failed(ask, reader.value());
-    }
-    case DATA.cancel:
-      return sink.cancelled(readAsk(reader));
-    case DATA.tally:
-      return sink.tallied(readAsk(reader));
-    default:
-      throw new MalformedError(`data message ${code} is not known`);
+  } catch (error) {
+    if (!(error instanceof UnsupportedValueError && sink.unreadable)) throw error;
+    sink.unreadable(code, target, ask, error);
   }
 }

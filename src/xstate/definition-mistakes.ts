@@ -4,6 +4,7 @@ import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import { asDelayMs } from '../support/temporal.ts';
 import {
   argumentsOf,
   delayNameOf,
@@ -100,7 +101,9 @@ function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: st
     if (name === null) return [];
     const isKnown = Object.hasOwn(delays, name);
     const delay: unknown = delays[name];
-    if (isKnown && (typeof delay === 'function' || isValidDelay(delay))) return [];
+    // The delays of a frozen machine cannot be converted (see `StrictParts`).
+    const delayMs = Object.isFrozen(implementations) ? delay : asDelayMs(delay, () => 0);
+    if (isKnown && (typeof delay === 'function' || isValidDelay(delayMs))) return [];
     const fault = isKnown ? `is ${preview(delay)}` : 'is not in setup({ delays })';
     const remedy = isKnown
       ? 'make it a number of milliseconds, or a function that returns one'

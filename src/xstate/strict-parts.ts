@@ -1,7 +1,8 @@
 /**
  * Makes a machine's guards and actions strict while chartmesh computes one of its transitions. A
  * promise from a guard, an `assign` or an `enqueueActions` then throws, and so does an unknown
- * delay. The literals of an `assign` are copied, so that no two actors share them.
+ * delay. The literals of an `assign` are copied, so that no two actors share them. A named delay
+ * may be a duration or a time, at which XState would fire at once.
  *
  * XState offers no hook for this, and a copy of the machine would miss the application's wrappers,
  * which call the original. So the inline guards and actions of the machine's state nodes are
@@ -9,13 +10,16 @@
  * own config, `setup` and functions are never changed.
  */
 import { types } from 'node:util';
-import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { delayNameOf, isAssign, isEnqueue } from './actions.ts';
+import { asDelayMs, isTemporal } from '../support/temporal.ts';
+import { delayNameOf, isAssign, isEnqueue, isValidDelay } from './actions.ts';
+import { clockOf } from './actors.ts';
 import { copyOf } from './initial-context.ts';
 import { guardsIn } from './logic.ts';
 import { edgesOf, statesOf } from './machines.ts';
+import { running } from './running-clock.ts';
 
 type Callback = (args: never, params: unknown) => unknown;
 type Check = (guard: unknown) => boolean;
@@ -38,7 +42,7 @@ interface BuiltIn {
 
 export class StrictParts {
   readonly #implementations: AnyStateMachine['implementations'];
-  readonly #named: Pick<AnyStateMachine['implementations'], 'guards' | 'actions'>;
+  readonly #named: Pick<AnyStateMachine['implementations'], 'guards' | 'actions' | 'delays'>;
   #isStrict = false;
 
   /** `machine` must not be a wrapper (see `coreOf`). */
@@ -48,6 +52,7 @@ export class StrictParts {
     this.#named = {
       guards: converted(implementations.guards, (each, name) => this.#guard(each, `'${name}'`)),
       actions: converted(implementations.actions, (each, name) => this.#action(each, `'${name}'`)),
+      delays: converted(implementations.delays, delayInMs),
     };
     for (const [, state] of statesOf(machine.root)) {
       const place = `in state '${state.id}'`;
@@ -66,9 +71,10 @@ export class StrictParts {
     // A machine that spawns itself computes the child's first transition within its own.
     if (this.#isStrict) return compute();
     const implementations = this.#implementations;
-    const { guards, actions } = implementations;
+    const { guards, actions, delays } = implementations;
     implementations.guards = this.#named.guards;
     implementations.actions = this.#named.actions;
+    implementations.delays = this.#named.delays;
     this.#isStrict = true;
     try {
       return compute();
@@ -76,6 +82,7 @@ export class StrictParts {
       this.#isStrict = false;
       implementations.guards = guards;
       implementations.actions = actions;
+      implementations.delays = delays;
     }
   }
 
@@ -146,6 +153,23 @@ export class StrictParts {
   }
 }
 
+function delayInMs(delay: unknown, name: string): unknown {
+  if (!isCallback(delay) && typeof delay !== 'object') return delay;
+  return (args: never, params: unknown) => {
+    const given = isCallback(delay) ? delay(args, params) : delay;
+    if (typeof given !== 'object') return given;
+    const { self }: { readonly self: AnyActorRef } = args;
+    const delayMs = asDelayMs(
+      given,
+      () => (clockOf(self) ?? running().clock)?.now?.() ?? Number.NaN,
+    );
+    if (!isTemporal(given) || isValidDelay(delayMs)) return delayMs;
+    throw new TypeError(
+      `The delay '${name}' is ${preview(given)}. Use milliseconds, a Duration, an Instant or a ZonedDateTime.`,
+    );
+  };
+}
+
 function synchronous(result: unknown, who: string): unknown {
   if (typeof result !== 'object' || typeof fieldsOf(result).then !== 'function') return result;
   // Nothing awaits this promise, so its rejection would end the process.
@@ -164,7 +188,7 @@ function standIn<T extends Callback>(
   return Object.assign(call, original);
 }
 
-/** A view of the guards or actions of `setup`, which follows later changes such as a mock. */
+/** A view of the named parts of `setup`, which follows later changes such as a mock. */
 function converted<T extends object>(all: T, convert: (part: unknown, name: string) => unknown): T {
   const view: T = Object.create(all);
   for (const name of Object.keys(all)) {

@@ -11,6 +11,7 @@ import { reply } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 import { allOrFew } from '../support/cases.ts';
+import { anyNestedError, anyTemporal, spelledOut, TEMPORAL_VALUES } from '../support/values.ts';
 
 const bytes = fc
   .tuple(fc.constantFrom(0, 1, 5, 255, 256, 3_000), fc.nat(255), fc.boolean())
@@ -28,6 +29,8 @@ const { value: anyValue } = fc.letrec((tie) => ({
       fc.string({ unit: 'binary' }),
       fc.date({ noInvalidDate: true }),
     ),
+    anyTemporal,
+    anyNestedError,
     fc.array(tie('value'), { maxLength: 4 }),
     fc.dictionary(fc.constantFrom('a', 'b', 'c', '12'), tie('value'), { noNullPrototype: true }),
     fc.array(tie('value'), { maxLength: 3 }).map((items) => new Set(items)),
@@ -38,6 +41,11 @@ const VALUES: unknown[] = [
   // Equal bytes that only change their class are a change too, for which a room sends a patch.
   Buffer.from('hello'),
   new Uint8Array(Buffer.from('hello')),
+  // So are two values that differ only in what they do not show as properties.
+  ...TEMPORAL_VALUES,
+  new SuppressedError(new Error('rollback failed'), new Error('no such customer'), 'both'),
+  new SuppressedError(new Error('rollback failed'), new Error('no such order'), 'both'),
+  new AggregateError([new Error('a', { cause: new AggregateError(['b', 7]) }), null], 'all'),
   // These span several records of a link.
   Buffer.alloc(70_000, 1),
   [new Uint8Array(70_000), Buffer.alloc(70_000, 2), new Uint8Array(1)],
@@ -74,7 +82,9 @@ async function twoNodes() {
   async function expectIntact(carry: (value: unknown, key: string) => Promise<unknown[]>) {
     for (const [at, value] of VALUES.entries()) {
       const copies = await sim.settle(carry(value, `k${at}`));
-      const changed = copies.flatMap((copy, way) => (isDeepStrictEqual(copy, value) ? [] : way));
+      const changed = copies.flatMap((copy, way) =>
+        isDeepStrictEqual(spelledOut(copy), spelledOut(value)) ? [] : way,
+      );
       expect(changed, `the ways that have changed value ${at}`).toEqual([]);
     }
   }
@@ -151,10 +161,12 @@ test('entities keep each value before and after a reload', async () => {
     const storedReply = await box.ask({ type: 'put', value }, { once: 'put' });
     const put = Object((await box.history()).find(({ event }) => event.type === 'put')?.event);
     box.send({ type: 'end' });
+    const encoded = serialize(spelledOut(value));
     return [
       storedReply,
       // The history omits the fields of a large event.
-      'value' in put || serialize(value).length < 4_000 ? put.value : value,
+      // It keeps an error as a plain object.
+      ('value' in put || encoded.length < 4_000) && !encoded.includes('Error') ? put.value : value,
       await box.result(),
       await stateOf(`posted-${key}`),
       listed.find((item) => item.key === key)?.context?.value,

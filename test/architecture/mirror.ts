@@ -24,6 +24,7 @@ const OWN_FOLDERS = [
   'durable/store/format-4',
   'durable/store/jobs-1',
   'durable/store/outputs-1',
+  'durable/store/values-1',
 ];
 
 /**

@@ -9,7 +9,13 @@ import type { Ports } from '../../ports.ts';
 import { DATA, SYSTEM_ACTOR, writeAsk } from '../../wire/data.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { Deadlines } from './deadlines.ts';
-import { ThrownText, tooLarge, writeFailure, writePayload } from './message-writing.ts';
+import {
+  type Receiver,
+  ThrownText,
+  tooLarge,
+  writeFailure,
+  writePayload,
+} from './message-writing.ts';
 import type { PayloadWarnings } from './payload-warnings.ts';
 import { ReplyOverflow, type ReplyReserve } from './reply-overflow.ts';
 import type { Asker, ReplyTo } from './reply-to.ts';
@@ -37,7 +43,11 @@ function nameOf(source: Source): string {
 const RENEW_AFTER = 256;
 
 /** The outbox is null once the association is closed. */
-type Peer = { readonly nodeId: NodeId; readonly uid: string; readonly outbox: Outbox | null };
+type Peer = Receiver & {
+  readonly nodeId: NodeId;
+  readonly uid: string;
+  readonly outbox: Outbox | null;
+};
 
 export class IncomingAsks implements Asker {
   readonly nodeId: NodeId;
@@ -191,7 +201,7 @@ export class IncomingAsks implements Asker {
     if (!isFull) this.#refusalsBeyondLimit = 0;
     writer.number(code);
     writeAsk(writer, ask);
-    writePayload(outbox, writer, value, foreign, target);
+    writePayload(this.#peer, outbox, writer, value, foreign, target);
     const isLarge = outbox.messageBytes > FIXED.smallReplyBytes;
     if (isLarge && isFull) return this.#borrow(outbox, ask, nameOf(source));
     if (!outbox.close(target)) throw tooLarge();

@@ -1,5 +1,6 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
 import { safely } from '../../errors/explained-text.ts';
+import { ignoredRetryAfter } from '../../errors/retry-after.ts';
 import {
   explainedText,
   isError,
@@ -200,13 +201,14 @@ function describeAttempt(event: AttemptEvent, redact: Redact): string {
 function attemptRemedy({ error, retryAt, hasAdvanced }: AttemptEvent): string {
   // A timeout after a checkpoint is how a long step works, so the error's hint does not apply.
   if (hasAdvanced && retryAt !== null) {
-    return `It has saved a new checkpoint, so its retries start over. The next attempt continues from there at ${dateText(retryAt)}.`;
+    const next = `It has saved a new checkpoint, so its retries start over. The next attempt continues from there at ${dateText(retryAt)}.`;
+    return [ignoredRetryAfter(error), next].filter(Boolean).join(' ');
   }
   const next =
     retryAt === null
       ? "It is not retried. The entity halts, unless `onError` or the step's `mayFail` handles the error."
       : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
-  return [hintOf(error), next].join(' ').trim();
+  return [hintOf(error), ignoredRetryAfter(error), next].filter(Boolean).join(' ');
 }
 
 /** Formats a time. `toISOString` would throw if a very long backoff has put it out of range. */

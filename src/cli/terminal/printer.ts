@@ -1,8 +1,11 @@
 /** Prints the results of commands, either as text for people or as lines of JSON. */
-import { inspect } from 'node:util';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { inspectValue } from '../../codec/visible.ts';
+import { copyOfNested } from '../../errors/nested-copy.ts';
+import { fieldsOf } from '../../fields.ts';
 import { escapeDirectionMarks } from '../../support/shell.ts';
 import { singleLine } from '../../support/single-line.ts';
+import { isTemporal } from '../../support/temporal.ts';
 
 export interface Output {
   write(text: string): unknown;
@@ -120,7 +123,7 @@ function inspected(value: unknown, breakLength: number): string {
   const compact = breakLength === Number.POSITIVE_INFINITY ? true : 3;
   // `inspect` does not escape the message of an error, so control characters are replaced
   // afterwards.
-  const text = inspect(value, { ...whole, breakLength, compact });
+  const text = inspectValue(value, { ...whole, breakLength, compact });
   return escapeDirectionMarks(text).replace(/[^\P{Cc}\n]/gu, '\ufffd');
 }
 
@@ -156,6 +159,7 @@ function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);
   if (typeof value !== 'object' || value === null || value instanceof Date) return value;
+  if (isTemporal(value)) return String(value);
   if (value instanceof ActorRefBase) return value.id;
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (value instanceof Map || value instanceof Set) return [...value].map(plain);
@@ -163,5 +167,6 @@ function plain(value: unknown): unknown {
   const fields = Object.entries(value).map(([name, each]) => [name, plain(each)]);
   if (!(value instanceof Error)) return Object.fromEntries(fields);
   const { name, message, cause } = value;
-  return { name, message, cause: plain(cause), ...Object.fromEntries(fields) };
+  const nested = fieldsOf(plain(copyOfNested(value)));
+  return { name, message, cause: plain(cause), ...nested, ...Object.fromEntries(fields) };
 }

@@ -4,9 +4,11 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { UnreadableRecordError } from '../../errors/durable.ts';
+import { asDelayMs } from '../../support/temporal.ts';
 import { isValidDelay } from '../../xstate/actions.ts';
 import { rename } from '../../xstate/actors.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
+import { now } from '../machine/now.ts';
 import type {
   EntityRecord,
   StoredActor,
@@ -101,7 +103,7 @@ export function startWork(
   };
   for (const { name, type, node } of delays) {
     const given = computed(name, own(node.machine.implementations.delays, name) ?? name);
-    const delay = isNumeric(given) ? Number(given) : given;
+    const delay = isNumeric(given) ? Number(given) : asDelayMs(given, () => now(self));
     if (!isValidDelay(delay)) {
       throw new UnreadableRecordError(invalidDelay(`the delay '${name}'`, given).reason);
     }

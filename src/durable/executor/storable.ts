@@ -9,7 +9,10 @@ import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { errorFields, plainFieldsOf } from '../../codec/error-fields.ts';
 import { isBytes, isDate, isMap, isSet } from '../../codec/realm.ts';
+import { temporalParts } from '../../codec/temporal-parts.ts';
 import { Walk } from '../../codec/walk.ts';
+import { withNested } from '../../errors/nested.ts';
+import { copyOfNested } from '../../errors/nested-copy.ts';
 import { isError } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { sourcesOf } from '../../xstate/actors.ts';
@@ -116,7 +119,7 @@ function storableCopy(value: unknown, storage: Storage): unknown {
     if (typeof part === 'function' || typeof part === 'symbol') return undefined;
     if (typeof part !== 'object' || part === null) return part;
     if (walk.limitAt(part) !== null) return undefined;
-    if (isDate(part) || storage.isKnown(part)) return part;
+    if (isDate(part) || temporalParts(part) || storage.isKnown(part)) return part;
     if (isActor(part) || part instanceof ActorRefBase) return undefined;
     if (isError(part)) return errorFrom(part, walk.into(part, copy, partsOfError(part)));
     return walk.into(part, copy, firstParts(part, walk.valuesLeft));
@@ -147,5 +150,6 @@ function errorFrom(original: Error, parts: unknown): Error {
   const { message = '', cause, ...fields } = fieldsOf(parts);
   const { name, code } = errorFields(original);
   const copy = new Error(String(message), { cause });
+  withNested(copy, copyOfNested(original));
   return Object.assign(copy, { name }, code === undefined ? {} : { code }, fields);
 }

@@ -5,8 +5,10 @@
  */
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
+import { TEMPORAL_WIRE, temporalRefusal } from '../../actors/association/message-writing.ts';
 import { isSent } from '../../actors/association/retry-queue.ts';
 import { StateCodec } from '../../actors/moving/state-codec.ts';
+import { Writer } from '../../codec/writer.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { FIXED } from '../../limits.ts';
 import { Fifo } from '../../support/fifo.ts';
@@ -57,6 +59,7 @@ export class LargeAnswers {
     if (line.bytes >= MAX_WAITING_BYTES)
       return line.frames.push({ to, wire: askAgain(request), bytes: 0 });
     const whole = this.#codec().write(answer, MAX_ANSWER_BYTES);
+    if (association.wire < TEMPORAL_WIRE && this.#hasTemporal(answer)) throw temporalRefusal();
     const pieceBytes = Math.min(FIXED.maxRecordBytes, this.#node.limits.maxMessageBytes) >> 1;
     for (let at = 0; at < whole.length; at += pieceBytes) {
       const piece = whole.subarray(at, at + pieceBytes);
@@ -76,6 +79,14 @@ export class LargeAnswers {
   stop(): void {
     this.#lines.clear();
     this.#retry.stop();
+  }
+
+  /** Until 2.0.0 is gone: it would repeat its request for a reply that it cannot decode. */
+  #hasTemporal(answer: unknown): boolean {
+    const writer = new Writer(this.#node.foreign);
+    writer.begin(0);
+    writer.payloadUpTo(answer, MAX_ANSWER_VALUES);
+    return writer.hasTemporal;
   }
 
   /** Each reply gets its own codec, because a codec keeps the memory of its last value. */

@@ -6,7 +6,8 @@
  * These heuristics are kept because existing applications rely on them. Do not extend them:
  * applications that need reliable matching should give each `invoke` an id.
  */
-import { isDeepStrictEqual } from 'node:util';
+
+import { isEqual } from '../../codec/visible.ts';
 import { fieldsOf } from '../../fields.ts';
 import { namesInvoke, type StateNode } from '../../xstate/machines.ts';
 import type { StoredActor } from '../record/entity-record.ts';
@@ -158,14 +159,14 @@ function givesInput(
   // Only a promise, callback, observable or step has its input stored, and only while it runs.
   // These actors can be recognised by the idempotency `key` in their snapshot.
   if (actor.status !== 'active' || actor.key === undefined) return null;
-  if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
+  if (typeof input !== 'function') return isEqual(input, actor.input);
   if (state === undefined) return null;
   // Call the input function with the stored context. Its original arguments `event` and `self` are
   // not stored, so pass getters that throw. If the function reads either, return null (unknown).
   const unknown = { get: unknowable };
   const args = Object.defineProperties({ ...state }, { event: unknown, self: unknown });
   try {
-    return isDeepStrictEqual(Reflect.apply(input, undefined, [args]), actor.input);
+    return isEqual(Reflect.apply(input, undefined, [args]), actor.input);
   } catch {
     return null;
   }

@@ -4,6 +4,7 @@ import { isSchema, type StandardSchema } from '../../actors/running/standard-sch
 import { MessageTypeError, UnknownMessageError } from '../../errors/handlers.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { fieldsOf } from '../../fields.ts';
+import { isTemporal } from '../../support/temporal.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { type PayloadSide, readPayload, writePayload } from '../envelope/json-payload.ts';
 import { checkOptionNames } from '../requests/options.ts';
@@ -184,7 +185,8 @@ export function messageTypeOf(payload: unknown): string {
 }
 
 function typeOfClass(ownClass: unknown, payload: object): string | undefined {
-  if (typeof ownClass !== 'function' || GENERIC_CLASSES.has(ownClass)) return undefined;
+  if (typeof ownClass !== 'function' || GENERIC_CLASSES.has(ownClass) || isTemporal(payload))
+    return undefined;
   return declaredType(ownClass, payload, 'messageType') ?? ownClass.name;
 }
 

@@ -5,8 +5,10 @@
 
 import type { Delivered } from '../../errors/actors.ts';
 import * as handlers from '../../errors/handlers.ts';
+import { type NestedFields, nestedFieldsIn, withNested } from '../../errors/nested.ts';
+import { copyOfNested } from '../../errors/nested-copy.ts';
 import * as sharding from '../../errors/sharding.ts';
-import { isError, shortened, thrownText } from '../../errors/short-text.ts';
+import { isError, shortened, textOf, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 
 type ShardingError = sharding.ShardingError;
@@ -28,9 +30,15 @@ export type WireCause =
       readonly message: string;
       readonly code?: string | undefined;
       readonly cause?: WireCause | undefined;
+      /** The fields of an `AggregateError` or a `SuppressedError`. */
+      readonly errors?: readonly WireCause[];
+      readonly error?: WireCause;
+      readonly suppressed?: WireCause;
     };
 
 const MAX_CAUSES = 4;
+/** More than a sender writes into one list of nested errors. */
+const MAX_READ_ERRORS = 64;
 
 /**
  * Typed accessors for a failure's fields. With its `cause`, it also serves as an error's options.
@@ -143,15 +151,24 @@ function causeIn(thrown: Error, depth: number): { readonly cause?: WireCause } {
 
 function causeOf(thrown: unknown, depth: number): WireCause {
   if (thrown instanceof sharding.ShardingError) return writeFailure(thrown, depth);
-  const message = thrownText(thrown);
-  if (!isError(thrown)) return { name: 'Error', message };
+  if (!isError(thrown)) return { name: 'Error', message: thrownText(thrown) };
+  const nested = copyOfNested(thrown, { maxDepth: MAX_CAUSES - depth });
+  // At the last level, only the message can name the nested errors.
+  const isNesting = nested !== null && depth < MAX_CAUSES;
+  const message = isNesting ? textOf(thrown.message) : thrownText(thrown);
   const code: unknown = Reflect.get(thrown, 'code');
   return {
     name: shortened(String(thrown.name)),
     message,
     ...(typeof code === 'string' ? { code: shortened(code) } : {}),
     ...causeIn(thrown, depth),
+    ...(isNesting && mapNested(nested, (each) => causeOf(each, depth + 1))),
   };
+}
+
+function mapNested<T>(nested: NestedFields, convert: (thrown: unknown) => T) {
+  if ('errors' in nested) return { errors: nested.errors.slice(0, MAX_READ_ERRORS).map(convert) };
+  return { error: convert(nested.error), suppressed: convert(nested.suppressed) };
 }
 
 /** Reads an error from untrusted data. */
@@ -176,7 +193,8 @@ function readCause(wire: unknown, depth: number): Error | undefined {
   const error = new Error(textIn(message, ''), below && { cause: below });
   error.name = textIn(name, 'Error');
   if (typeof code === 'string') Object.assign(error, { code: shortened(code) });
-  return error;
+  const nested = nestedFieldsIn(wire);
+  return withNested(error, nested && mapNested(nested, (each) => readCause(each, depth + 1)));
 }
 
 function textIn(value: unknown, missing: string): string {

@@ -2,6 +2,8 @@
 
 import { fieldAt } from '../../codec/field-at.ts';
 import { isBytes, isMap, isSet } from '../../codec/realm.ts';
+import { temporalParts } from '../../codec/temporal-parts.ts';
+import { nestedFieldsOf } from '../../errors/nested.ts';
 import { isError } from '../../errors/short-text.ts';
 import { isPlain } from '../../fields.ts';
 
@@ -78,5 +80,7 @@ export function sizeOf(value: unknown): number {
 function partsOf(value: object): Iterable<unknown> {
   if (isSet(value)) return value;
   if (isMap(value)) return [...value.keys(), ...value.values()];
-  return isError(value) ? [value.message, value.cause] : [];
+  return isError(value)
+    ? [value.message, value.cause, nestedFieldsOf(value)]
+    : (temporalParts(value) ?? []);
 }

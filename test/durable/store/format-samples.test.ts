@@ -19,6 +19,7 @@ test.each([
   ['jobs-1/rows.json', 'dd87e40c123e2b8b'],
   ['outputs-1/rows.json', '822482e6f5d3bff3'],
   ['retention-1/rows.json', 'e2c72e4414ed2a8e'],
+  ['values-1/rows.json', '771e4d8703bf51e3'],
 ])('the stored sample %s is unchanged since its release', (file, hash) => {
   const bytes = readFileSync(new URL(file, import.meta.url));
   expect(createHash('sha256').update(bytes).digest('hex').slice(0, 16)).toBe(hash);

@@ -4,8 +4,8 @@
  * stored. Such an input cannot be recomputed, so the repair's plan flags it (see `Doubt`), and the
  * operator must confirm or correct it.
  */
-import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
+import { isEqual } from '../../../codec/visible.ts';
 import { isPlain } from '../../../fields.ts';
 import { coreOf, machineAt, statesOf } from '../../../xstate/machines.ts';
 import type { StoredActor, StoredChild } from '../../record/entity-record.ts';
@@ -92,7 +92,7 @@ export function withContext(
   for (const word of all.flatMap(([id, { src }]) => [...new Set([id, src])])) {
     uses.set(word, (uses.get(word) ?? 0) + 1);
   }
-  const isChanged = !isDeepStrictEqual(actor.context, context);
+  const isChanged = !isEqual(actor.context, context);
   const work: RepairItem[] = [];
   const children = all.map(([id, child]) => {
     const { snapshot, src } = child;
@@ -115,12 +115,12 @@ export function withContext(
       given === undefined ? made.value : decided(isSent ? from : made.value, inputs[given]);
     const doubt = given === undefined ? made.doubt : null;
     if (isSent) {
-      const isKept = doubt === null && isDeepStrictEqual(from, to);
+      const isKept = doubt === null && isEqual(from, to);
       const open = isKept ? null : 'sent';
       work.push({ name, names, part, from, to: from, isChanged: false, doubt: open, key });
       return [id, child];
     }
-    work.push({ name, names, part, from, to, isChanged: !isDeepStrictEqual(from, to), doubt, key });
+    work.push({ name, names, part, from, to, isChanged: !isEqual(from, to), doubt, key });
     if (key) return [id, { ...child, snapshot: { ...unasked, input: to, key: key.value } }];
     const inner = withContext(
       snapshot,
@@ -157,7 +157,7 @@ export function merged(present: unknown, change: unknown): unknown {
  * this input", and works even if the input is not an object.
  */
 export function decided(input: unknown, change: unknown): unknown {
-  return isDeepStrictEqual(change, {}) ? input : merged(input, change);
+  return isEqual(change, {}) ? input : merged(input, change);
 }
 
 /** The `input` of each `invoke` that may have started the child. A spawned child has none. */
@@ -193,7 +193,7 @@ function recomputeInput(
     // the result in these cases:
     // - A promise or a step (`isCode`) gets the new input, and `was` equals its stored input.
     // - A child machine is left as it is, and `was` equals `is`.
-    const isSure = isDeepStrictEqual(was, isCode ? value : is);
+    const isSure = isEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {
       value: isCode ? followed(value, was, is) : value,
@@ -209,8 +209,8 @@ function recomputeInput(
  * `stored` that still has its value from `was` gets the value from `is`. Other fields stay.
  */
 export function followed(stored: unknown, was: unknown, is: unknown): unknown {
-  if (isDeepStrictEqual(stored, was)) return is;
-  if (isDeepStrictEqual(was, is)) return stored;
+  if (isEqual(stored, was)) return is;
+  if (isEqual(was, is)) return stored;
   if (!isPlain(stored) || !isPlain(was) || !isPlain(is)) return stored;
   const parts = Object.keys({ ...stored, ...is }).map((name) => [
     name,

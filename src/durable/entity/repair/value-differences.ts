@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isEqual } from '../../../codec/visible.ts';
 import { isPlain } from '../../../fields.ts';
 import { shownPart } from '../../../redaction/redaction.ts';
 
@@ -28,7 +28,7 @@ export function differencesOf(isSecret: (name: string) => boolean, reveals: bool
     to: unknown,
     names: readonly string[] = [],
   ): Difference[] => {
-    if (isDeepStrictEqual(from, to)) return [];
+    if (isEqual(from, to)) return [];
     if (isPlain(from) && isPlain(to)) {
       return Object.keys({ ...from, ...to }).flatMap((name) =>
         between(`${path}.${name}`, from[name], to[name], [...names, name]),

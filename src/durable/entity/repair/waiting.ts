@@ -4,8 +4,8 @@
  * each of them may be out of date. The repair's plan flags such a value (see `Doubt`) until the
  * operator confirms or corrects it in the repair's `inputs`.
  */
-import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
+import { isEqual } from '../../../codec/visible.ts';
 import { isPlain } from '../../../fields.ts';
 import type {
   ActorPath,
@@ -32,7 +32,7 @@ export function withWaiting(
 ): { readonly record: EntityRecord; readonly work: readonly RepairItem[] } {
   const { inputs } = decisions;
   const hasNewContext =
-    !isDeepStrictEqual(before.root.context, root.context) ||
+    !isEqual(before.root.context, root.context) ||
     invocations.some(({ part, isChanged }) => part === 'context' && isChanged);
   const doubtOf = (value: unknown) => (hasNewContext && value !== undefined ? 'computed' : null);
   const work: RepairItem[] = [];
@@ -45,7 +45,7 @@ export function withWaiting(
   ): RepairItem => {
     const given = naming.names.find((each) => Object.hasOwn(inputs, each));
     const to = given === undefined ? made : decided(made, inputs[given]);
-    const isChanged = !isDeepStrictEqual(from, to);
+    const isChanged = !isEqual(from, to);
     const open = given === undefined ? doubt : null;
     return { ...naming, part, from, to, isChanged, doubt: open, key: null };
   };
@@ -87,8 +87,7 @@ export function withWaiting(
     const { at, context, event } = action;
     const own = decide(nameOf(`action:${actionName(action)}`), 'params', action.params);
     const copy = context && copyFor(action, context.value);
-    const seesChange =
-      copy?.isChanged ?? !isDeepStrictEqual(contextAt(before.root, at), contextAt(root, at));
+    const seesChange = copy?.isChanged ?? !isEqual(contextAt(before.root, at), contextAt(root, at));
     const key = keyOf(action, own.names, decisions);
     work.push({ ...own, isChanged: own.isChanged || seesChange, key, event });
     if (copy) work.push(copy);
@@ -114,7 +113,7 @@ export function withWaiting(
 /** The receiver of a delayed event; undefined if it is the sender itself or the root machine. */
 function receiverOf({ from, to }: StoredDelay): unknown {
   if ('ref' in to) return to.ref;
-  return to.length === 0 || isDeepStrictEqual(from, to) ? undefined : to.join('/');
+  return to.length === 0 || isEqual(from, to) ? undefined : to.join('/');
 }
 
 /**
@@ -143,7 +142,7 @@ function contextAt(root: StoredActor, path: ActorPath | null): unknown {
  * that changes, the copy must have either the old or the new value.
  */
 function canFollow(copy: unknown, was: unknown, is: unknown): boolean {
-  const isSame = isDeepStrictEqual;
+  const isSame = isEqual;
   if (isSame(was, is) || isSame(copy, was) || isSame(copy, is)) return true;
   if (!isPlain(copy) || !isPlain(was) || !isPlain(is)) return false;
   return Object.keys(is).every((name) => canFollow(copy[name], was[name], is[name]));

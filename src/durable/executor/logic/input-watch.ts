@@ -3,8 +3,8 @@
  * prevented: a retry gets the same object instead of a copy, because a step may rely on that to
  * mark the items that it has finished.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { stepTo } from '../../../codec/payload-fault.ts';
+import { isEqual } from '../../../codec/visible.ts';
 import { fieldsOf, isPlain } from '../../../fields.ts';
 import { RECORD_LIMITS, RecordCodec } from '../../record/record-codec.ts';
 import { ANY_REFERENCE } from './outward.ts';
@@ -37,7 +37,7 @@ function pathBetween(before: unknown, after: unknown): string {
   const areLists = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
   if (!areLists && !(isPlain(before) && isPlain(after))) return '';
   const [old, next] = [fieldsOf(before), fieldsOf(after)];
-  const key = Object.keys({ ...old, ...next }).find((at) => !isDeepStrictEqual(old[at], next[at]));
+  const key = Object.keys({ ...old, ...next }).find((at) => !isEqual(old[at], next[at]));
   if (key === undefined) return '';
   return (areLists ? `[${key}]` : stepTo(key)) + pathBetween(old[key], next[key]);
 }

@@ -7,6 +7,7 @@ import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate'
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
 import { UNNAMED_SPAWN } from '../../../errors/matched-texts.ts';
 import { NEEDS_XSTATE_5 } from '../../../errors/xstate.ts';
+import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { isStuckAfterMs } from '../../../inventory/stuck-rule.ts';
 import { spawnedBy } from '../../../xstate/logic.ts';
@@ -54,7 +55,7 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
     const { stuckAfterMs = 0 } = fieldsOf(state.meta);
     if (!isStuckAfterMs(stuckAfterMs)) {
       throw new UnstorableMachineError(
-        `meta.stuckAfterMs of state '${name}${path}' must be a non-negative number of milliseconds`,
+        `meta.stuckAfterMs of state '${name}${path}' must be a non-negative number of milliseconds, got ${preview(stuckAfterMs)}`,
       );
     }
     for (const src of invokedBy(state)) {

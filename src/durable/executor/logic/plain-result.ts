@@ -7,6 +7,7 @@ import { types } from 'node:util';
 import { partsOf, stepTo } from '../../../codec/payload-fault.ts';
 import { isBytes, isDate, isSet } from '../../../codec/realm.ts';
 import { MAX_PAYLOAD_DEPTH } from '../../../codec/refusal.ts';
+import { temporalParts } from '../../../codec/temporal-parts.ts';
 import { isCollection, Walk } from '../../../codec/walk.ts';
 import { NotStorableError } from '../../../errors/durable.ts';
 import { isError, thrownText } from '../../../errors/short-text.ts';
@@ -110,7 +111,7 @@ function failureOf(value: object): string | null {
 /** Whether the value has no parts to search or convert. */
 function isOpaque(value: unknown): boolean {
   if (typeof value !== 'object' || value === null || isDate(value) || isBytes(value)) return true;
-  return !isPlain(value) && ANY_REFERENCE.toParts(value) !== null;
+  return !isPlain(value) && (ANY_REFERENCE.toParts(value) ?? temporalParts(value)) !== null;
 }
 
 /** @throws NotStorableError, and what a `toJSON` throws */

@@ -1,10 +1,11 @@
 /** Compares the data of a sequence with versions of it that lack some fields, at any depth. */
-import { isDeepStrictEqual } from 'node:util';
+
+import { isEqual } from '../../../codec/visible.ts';
 import { fieldsOf, isPlain } from '../../../fields.ts';
 
 /** Whether `part` equals `whole`, apart from missing fields. An array must have all its items. */
 export function isSubset(part: unknown, whole: unknown): boolean {
-  if (isDeepStrictEqual(part, whole)) return true;
+  if (isEqual(part, whole)) return true;
   return (
     areComparable(part, whole) &&
     Object.entries(fieldsOf(part)).every(
@@ -19,7 +20,7 @@ export function isSubset(part: unknown, whole: unknown): boolean {
  */
 export function removedPath(value: unknown, versions: readonly unknown[]): string[] | null {
   const last = versions.at(-1);
-  if (!areComparable(value, last) || isDeepStrictEqual(value, last)) return null;
+  if (!areComparable(value, last) || isEqual(value, last)) return null;
   for (const [key, field] of Object.entries(fieldsOf(value))) {
     const values = versions.filter((each) => has(each, key)).map((each) => fieldsOf(each)[key]);
     if (values.length === 0) continue;
@@ -31,7 +32,7 @@ export function removedPath(value: unknown, versions: readonly unknown[]): strin
 
 /** The paths at which two values differ. All items of an array share the path `[]`. */
 export function changedPaths(before: unknown, after: unknown, path: string): readonly string[] {
-  if (isDeepStrictEqual(before, after)) return [];
+  if (isEqual(before, after)) return [];
   if (!areComparable(before, after)) return [path];
   const [old, next] = [fieldsOf(before), fieldsOf(after)];
   return Object.keys({ ...old, ...next }).flatMap((key) =>

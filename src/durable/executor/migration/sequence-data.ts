@@ -5,7 +5,8 @@
  * part was computed by a function and cannot be converted, so `check` only reports that it is out
  * of date.
  */
-import { isDeepStrictEqual } from 'node:util';
+
+import { isEqual } from '../../../codec/visible.ts';
 import { fieldsOf, isPlain } from '../../../fields.ts';
 import { copyOf } from '../../../xstate/initial-context.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
@@ -127,9 +128,7 @@ export class SequenceData {
       this.#dataAt(0, input),
     );
     const data = this.#dataAt(this.#stages.length, input);
-    return (
-      isDeepStrictEqual(data, input) || (isSubset(data, input) && isSubset(input, withRemoved))
-    );
+    return isEqual(data, input) || (isSubset(data, input) && isSubset(input, withRemoved));
   }
 
   /**
@@ -151,8 +150,8 @@ export class SequenceData {
    * it has already sent.
    */
   #merge(before: unknown, after: unknown, stored: unknown, path: string): unknown {
-    if (isDeepStrictEqual(before, after) || isDeepStrictEqual(stored, after)) return stored;
-    if (isDeepStrictEqual(before, stored)) return after;
+    if (isEqual(before, after) || isEqual(stored, after)) return stored;
+    if (isEqual(before, stored)) return after;
     if (isPlain(before) && isPlain(after) && isPlain(stored)) {
       const entries = Object.keys({ ...stored, ...after }).flatMap((key) => {
         const [old, next] = [own(before, key), own(after, key)];
@@ -203,14 +202,14 @@ export class SequenceData {
       const remedy = 'if the step must not get it, convert the input in `inputs`';
       return staleData(name, `the removed field \`${field}\``, remedy);
     }
-    const hasChanged = !isDeepStrictEqual(this.#versions[0], this.#versions.at(-1));
+    const hasChanged = !isEqual(this.#versions[0], this.#versions.at(-1));
     const data = { ...passedResultsOf(this.#parts.slice(0, index)), ...this.#versions.at(-1) };
     const fresh = hasChanged && selected(part, data);
     const { items, outputs } = fieldsOf(fieldsOf(context).each);
     if (hasChanged && Array.isArray(outputs)) {
       const remaining = Array.isArray(fresh) && fresh.slice(outputs.length);
       const remedy = 'convert `each.items` in `context`, and the current item in `inputs`';
-      if (!isDeepStrictEqual(remaining, items))
+      if (!isEqual(remaining, items))
         return staleData(
           name,
           'items that differ from those computed from the migrated data',
@@ -220,8 +219,8 @@ export class SequenceData {
     // A request that has been sent no longer needs its input.
     if (!this.#lacksInputs || child.asked !== undefined) return null;
     const isStale = Array.isArray(items)
-      ? !isDeepStrictEqual(items[0], child.input)
-      : hasChanged && !isDeepStrictEqual(fresh, child.input);
+      ? !isEqual(items[0], child.input)
+      : hasChanged && !isEqual(fresh, child.input);
     return isStale
       ? staleData(
           name,

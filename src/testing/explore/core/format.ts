@@ -1,6 +1,7 @@
 /** Formats values, states and events for traces. */
-import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
+import { inspectValue } from '../../../codec/visible.ts';
+import { withNestedText } from '../../../errors/explained-text.ts';
 import { cut } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
@@ -11,7 +12,7 @@ const UNABRIDGED = { depth: null, maxArrayLength: null, maxStringLength: null, c
 
 /** The whole value, without the stacks of errors, which depend on the caller. */
 export function serialize(value: unknown): string {
-  const text = inspect(value, { ...UNABRIDGED, breakLength: Number.POSITIVE_INFINITY });
+  const text = inspectValue(value, { ...UNABRIDGED, breakLength: Number.POSITIVE_INFINITY });
   return text.replace(/\n\s+(?:at |\.\.\. )[^\n{]*/g, '');
 }
 
@@ -21,7 +22,7 @@ export function formatValue(value: unknown): string {
 }
 
 export function formatError(error: unknown): string {
-  return String(fieldsOf(error).message ?? error);
+  return withNestedText(String(fieldsOf(error).message ?? error), error);
 }
 
 export function formatState(value: StateValue | undefined): string {

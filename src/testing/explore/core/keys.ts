@@ -1,5 +1,7 @@
 /** Turns values into strings by which states are compared. */
 import { hash } from 'node:crypto';
+import { temporalParts } from '../../../codec/temporal-parts.ts';
+import { nestedFieldsOf } from '../../../errors/nested.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
 import { serialize } from './format.ts';
 
@@ -34,9 +36,12 @@ function objectKeyOf(value: object, ancestors: object[]): string {
   if (prototype === Map.prototype) return `M${itemsKeyOf(value as Set<unknown>, ancestors)}`;
   if (prototype === Set.prototype) return `S${itemsKeyOf(value as Set<unknown>, ancestors)}`;
   if (value instanceof Uint8Array) return `B${keyOf(Buffer.from(value).toString('latin1'))}`;
+  const temporal = temporalParts(value);
+  if (temporal) return `T${temporal.join()}`;
   if (!(value instanceof Error)) return serialize(value);
   const { constructor: type, name, message, cause } = value;
-  return itemsKeyOf([type.name, name, message, cause], ancestors) + fieldsKeyOf(value, ancestors);
+  const parts = [type.name, name, message, cause, nestedFieldsOf(value)];
+  return itemsKeyOf(parts, ancestors) + fieldsKeyOf(value, ancestors);
 }
 
 function itemsKeyOf(items: Iterable<unknown>, ancestors: object[]): string {

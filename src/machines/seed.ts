@@ -47,6 +47,8 @@ export interface SeedContext extends SeedInput {
   readonly attempt: number;
   readonly delayMs: number;
   readonly lastFailure: ConnectReason | null;
+  /** Whether the present or the last connection has lasted for `silenceLimitMs`. */
+  readonly isSteady: boolean;
 }
 
 /**
@@ -85,7 +87,8 @@ export const seedMachine = setup({
       nodes: (_, { nodes }: { nodes: readonly NodeId[] }) => nodes,
       lastFailure: null,
     }),
-    forgetFailures: assign({ attempt: 0 }),
+    distrust: assign({ isSteady: false }),
+    forgetFailures: assign({ attempt: 0, isSteady: true }),
     fail: assign({ lastFailure: (_, { failure }: { failure: ConnectReason }) => failure }),
     planBackoff: assign({
       delayMs: ({ context }) => context.backoff(context.attempt),
@@ -94,7 +97,14 @@ export const seedMachine = setup({
   },
 }).createMachine({
   id: 'seed',
-  context: ({ input }) => ({ ...input, nodes: [], attempt: 0, delayMs: 0, lastFailure: null }),
+  context: ({ input }) => ({
+    ...input,
+    nodes: [],
+    attempt: 0,
+    delayMs: 0,
+    lastFailure: null,
+    isSteady: false,
+  }),
   initial: 'dialing',
   states: {
     dialing: {
@@ -121,6 +131,7 @@ export const seedMachine = setup({
       },
     },
     held: {
+      entry: 'distrust',
       invoke: { src: 'search', input: ({ context }) => context },
       after: { healthy: { actions: 'forgetFailures' } },
       on: {

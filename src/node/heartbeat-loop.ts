@@ -25,6 +25,7 @@ export type HeartbeatParts = Pick<
   | ('clock' | 'config' | 'counters' | 'event' | 'peers' | 'random' | 'sessions')
   | ('damper' | 'dialAddresses' | 'exchange' | 'guestLinks' | 'revocations' | 'rotation' | 'seeds')
   | ('corroboration' | 'members' | 'pings' | 'fastRedials' | 'renewals' | 'sessionLifecycle')
+  | 'newcomer'
 >;
 
 /** The shortest delay of the timer. Real timers are no more precise than this. */
@@ -183,6 +184,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     const { damper, dialAddresses, exchange, guestLinks, renewals, rotation, seeds } = this.parts;
     seeds.sweep();
     this.parts.fastRedials.sweep(now);
+    this.parts.newcomer.sweep(now);
     guestLinks?.sweep(now);
     rotation.sweep(now);
     this.parts.revocations.sweep(now);

@@ -3,6 +3,7 @@ import type { DialBack } from './dialling/dial-back.ts';
 import type { DialParts } from './dialling/dialling.ts';
 import type { FastRedials } from './dialling/fast-redials.ts';
 import type { GuestLinks } from './dialling/guest-links.ts';
+import type { Newcomer } from './dialling/newcomer.ts';
 import type { PendingPeers } from './dialling/pending-peers.ts';
 import type { Renewals } from './dialling/renewals.ts';
 import type { Revocations } from './dialling/revocations.ts';
@@ -17,6 +18,7 @@ export interface NodeParts extends DialParts {
   readonly guestLinks: GuestLinks | null;
   readonly pendingPeers: PendingPeers;
   readonly fastRedials: FastRedials;
+  readonly newcomer: Newcomer;
   readonly renewals: Renewals;
   readonly revocations: Revocations;
   readonly rotation: Rotation;

@@ -3,7 +3,7 @@ import { createActor, fromCallback, SimulatedClock } from 'xstate';
 import { type SingletonEvent, singletonMachine } from '../../src/machines/singleton.ts';
 import { eventTable, leafOf } from './event-table.ts';
 
-const FREE = { candidates: 2, holder: null, isSeeking: false };
+const FREE = { candidates: 2, holder: null, isSeeking: false, isOutranked: false };
 const seeing = (change: object): SingletonEvent => ({
   type: 'view.changed',
   view: { ...FREE, ...change },

@@ -163,7 +163,8 @@ test('a joining node waits for the states of a former owner that is frozen for 9
 
 test.for([
   { handOver: true, config: {}, stallMs: 3_000, takes: 3, isLost: false },
-  { handOver: true, config: {}, stallMs: 9_000, takes: 5, isLost: true },
+  { handOver: true, config: {}, stallMs: 6_000, takes: 6, isLost: false },
+  { handOver: true, config: {}, stallMs: 12_000, takes: 8, isLost: true },
   { handOver: true, config: { leaveTimeoutMs: 2_000 }, stallMs: 9_000, takes: 3, isLost: true },
   { handOver: false, config: {}, stallMs: 9_000, takes: 2, isLost: false },
 ])(

@@ -108,7 +108,8 @@ export class MovePeer implements Target {
    */
   #ledger: { readonly id: number; readonly serials: Set<number> };
   #remoteLedger: number | undefined;
-  #returnedAt = Number.NEGATIVE_INFINITY;
+  /** When its first announcement over the present link arrived. */
+  #metAt = Number.NEGATIVE_INFINITY;
   /** When it stopped announcing each shard that it has served. */
   readonly #releasedAt = new Map<number, number>();
   readonly #host: PeerHost;
@@ -133,8 +134,8 @@ export class MovePeer implements Target {
     for (const shard of this.shards ?? []) {
       if (!shards.has(shard) && shard < SHARDING.maxShards) this.#releasedAt.set(shard, now);
     }
+    if (this.shards === null) this.#metAt = now;
     this.shards = shards;
-    if (this.absentSince !== null) this.#returnedAt = now;
     this.absentSince = null;
   }
 
@@ -151,9 +152,9 @@ export class MovePeer implements Target {
     if (this.#remoteLedger === undefined) this.#giveUp(LOSSES.unconfirmed);
   }
 
-  /** When it last released the shard. It may have released any shard while it was absent. */
+  /** When it last released the shard. It may have released any shard before it was linked. */
   releasedAt(shard: number): number {
-    return Math.max(this.#returnedAt, this.#releasedAt.get(shard) ?? -Infinity);
+    return Math.max(this.#metAt, this.#releasedAt.get(shard) ?? -Infinity);
   }
 
   sendClaim(shard: number, claim: number): void {

@@ -21,7 +21,9 @@ const POLL_MS = 1_000;
 
 const ANSWER = v.array(v.tuple([v.string(), v.custom<Uint8Array>(ArrayBuffer.isView)]));
 
-export type Member = Pick<Notice, 'services' | 'shards'> & { readonly nodeId: string };
+export type Member = Pick<Notice, 'services' | 'shards' | 'localShards'> & {
+  readonly nodeId: string;
+};
 
 export class UnreachedMembers {
   readonly #node: ActorNode;
@@ -48,6 +50,11 @@ export class UnreachedMembers {
       const endpoints = association ? [...this.#node.endpoints.of(association)] : [];
       return !endpoints.some(({ kind }) => kind === this.#kind);
     });
+  }
+
+  /** Whether a stopping member is unreached. It serves no shard, but may have states of any. */
+  get isOneLeaving(): boolean {
+    return this.all.some(isLeaving);
   }
 
   get #reported(): readonly Member[] {
@@ -117,7 +124,7 @@ export class UnreachedMembers {
         .map(([nodeId, notice]) => ({ ...readNotice(notice), nodeId }));
       this.#answers.set(
         witness,
-        members.filter(({ services }) => services.length > 0),
+        members.filter((member) => member.services.length > 0 || isLeaving(member)),
       );
       return true;
     } catch {
@@ -125,4 +132,8 @@ export class UnreachedMembers {
       return false;
     }
   }
+}
+
+function isLeaving({ localShards }: Member): boolean {
+  return localShards !== undefined;
 }

@@ -1,0 +1,83 @@
+/** Rooms wait for evidence, and so are neither lost nor forked on slow links or beside a pause. */
+import { expect, test } from 'vitest';
+import { countingCluster, latency } from '../support/counting-cluster.ts';
+
+const hasRooms = true;
+
+test.for(['a', 'b'])('a pause of %s for 5.5 s during the stop of a loses no room', async (name) => {
+  const { sim, stop, pause, addToRooms, losses } = await countingCluster({ hasRooms });
+  await stop('a', async () => {
+    if (name === 'a') await sim.advance(1);
+    await pause(name, 5_500);
+  });
+  expect([await addToRooms('c'), losses]).toEqual([[2], []]);
+});
+
+test('a reset of all links of a node forks no room, although the next handshake takes over 2 s', async () => {
+  const { sim, addToRooms, losses } = await countingCluster({ hasRooms, latencyMs: 350 });
+  sim.resetLinks('c', ['a', 'b']);
+  await sim.advance(10);
+  expect([await addToRooms('a'), losses]).toEqual([[2], []]);
+});
+
+test('the only seed forks no room when it restarts 20 s after a crash', async () => {
+  const { sim, kill, addToRooms, starts } = await countingCluster({ hasRooms });
+  await sim.advance(16_000);
+  kill('a');
+  await sim.advance(20_000);
+  expect(await addToRooms('b')).toEqual([1, 2]);
+  sim.start('a');
+  await sim.advance(10);
+  expect([await addToRooms('a'), starts]).toEqual([
+    [2, 3],
+    ['a', 'b'],
+  ]);
+});
+
+test('the only seed forks no room when it restarts together with another node', async () => {
+  const { sim, stop, addToRooms, starts } = await countingCluster({ hasRooms });
+  await stop('a');
+  await stop('b');
+  await sim.advance(20_000);
+  sim.start(['a', 'b']);
+  await sim.advance(10);
+  expect([await addToRooms('a'), starts]).toEqual([[2], ['a', 'b', 'c']]);
+});
+
+test.for([1, 2, 3])(
+  'the only seed forks no room when the handshake that finds it outlasts 2 s, with seed %i',
+  async (seed) => {
+    const options = { seed, hasRooms, names: ['a', 'b'], latencyMs: 300 };
+    const { sim, stop, addToRooms, starts } = await countingCluster(options);
+    await stop('a');
+    await sim.advance(20_000);
+    sim.start('a');
+    await sim.advance(10);
+    expect([await addToRooms('a'), starts]).toEqual([[2], ['a', 'b']]);
+  },
+);
+
+test('the only seed forks no room when it blocks for the first seconds of its run', async () => {
+  const { sim, stop, pause, addToRooms, starts } = await countingCluster({ hasRooms });
+  await stop('a');
+  await sim.advance(20_000);
+  sim.start('a');
+  await sim.advance(1);
+  await pause('a', 5_500);
+  expect([await addToRooms('a'), starts]).toEqual([[2], ['a', 'b']]);
+});
+
+test('a node that joins waits for the rooms of a stopping node that it has not met yet', async () => {
+  const options = { hasRooms, later: ['c'], config: { leaveTimeoutMs: 20_000 } };
+  const { sim, stop, addToRooms, losses } = await countingCluster(options);
+  sim.degrade(latency(300), 'b', 'c');
+  sim.freeze('b');
+  sim.start('c');
+  await sim.advance(6_000);
+  sim.thaw('b');
+  let counts: unknown;
+  await stop('b', async () => {
+    counts = await addToRooms('c');
+  });
+  expect([counts, losses]).toEqual([[2], []]);
+});

@@ -1,11 +1,13 @@
 /**
- * One seed of the campaign `deploys`. Nodes stop and start at overlapping times, often beside one
- * broken link, while all of them call rooms and a service with keys.
+ * One seed of the campaign `deploys`. Nodes stop and start at overlapping times, while all of them
+ * call rooms, a singleton and a service with keys. The seed chooses the latencies, and for each round
+ * a fault that must cost no state: a broken link, a pause or a reset. A round may also be a crash,
+ * which may cost only the states of that node.
  */
-import { assign, createMachine, fromCallback } from 'xstate';
-import { reply } from '../../src/machine.ts';
 import { type Rooms, rooms } from '../../src/rooms/index.ts';
 import { createSimulation, type SimulatedNode, seededRandom } from '../../src/testing/index.ts';
+import { drawLinks, drawPauseMs, pick, slowDown } from '../slow-links.ts';
+import { Counters, SINGLETON } from './counters.ts';
 
 /** `first` has no seeds, so the others must find it after a restart. */
 const CHANGING = ['first', 'a', 'b', 'c'];
@@ -13,8 +15,9 @@ const CHANGING = ['first', 'a', 'b', 'c'];
 const STEADY = 'steady';
 const NAMES = [...CHANGING, STEADY];
 const ROOM_KEYS = Array.from({ length: 16 }, (_, at) => `room ${at}`);
+const KEYS = [...ROOM_KEYS, SINGLETON];
 const CALL_KEYS = ['x', 'y', 'z'];
-const ROUNDS = 5;
+const ROUNDS = 6;
 
 export interface Outcome {
   readonly finding: string | null;
@@ -31,6 +34,10 @@ interface Call {
   readonly at: number;
 }
 
+interface Counter {
+  ask(event: { type: 'add' }): Promise<unknown>;
+}
+
 export function play(seed: number): Promise<Outcome> {
   return new Deploys(seed).play();
 }
@@ -39,15 +46,13 @@ class Deploys {
   readonly #random;
   readonly #sim;
   readonly #handles = new Map<string, Rooms>();
+  readonly #singletons = new Map<string, Promise<Counter>>();
+  readonly #counters = new Counters((finding, text) => this.#fail(finding, text));
   /** The nodes that were started, and not asked to stop since. */
   readonly #up = new Set<string>();
-  /** The nodes that run each room. */
-  readonly #copies = new Map(ROOM_KEYS.map((key) => [key, new Set<string>()]));
-  /** The counts with which each room has acknowledged its events. */
-  readonly #counts = new Map(ROOM_KEYS.map((key) => [key, new Set<unknown>()]));
   /** The number of the last started call of each line. */
   readonly #started = new Map<string, number>();
-  /** Until when each link was broken, by its two ends. */
+  /** Until when each link was broken, or one of its two ends paused. */
   readonly #brokenUntil = new Map<string, number>();
   readonly #history: string[] = [];
   #failure: { readonly finding: string; readonly detail: string } | null = null;
@@ -56,13 +61,16 @@ class Deploys {
 
   constructor(seed: number) {
     this.#random = seededRandom(seed);
+    const links = drawLinks(this.#random, NAMES);
     this.#sim = createSimulation({
       seed,
       nodes: NAMES.map((name) => ({ name, seeds: name === 'first' ? [] : ['first', STEADY] })),
-      network: { latencyMs: { min: 0.1, max: this.#pick([1, 10, 40]) } },
+      network: links.network,
       maxTraceLines: 1,
       onStart: (node) => this.#serve(node),
     });
+    slowDown(this.#sim, links);
+    this.#note(JSON.stringify(links));
   }
 
   async play(): Promise<Outcome> {
@@ -74,31 +82,41 @@ class Deploys {
     const addOften = () => {
       if (isOver) return;
       const from = this.#pick(NAMES);
-      if (this.#isRunning(from)) void this.#add(from, this.#pick(ROOM_KEYS));
+      if (this.#isRunning(from)) void this.#add(from, this.#pick([SINGLETON, this.#pick(KEYS)]));
       sim.clock.setTimeout(addOften, this.#pick([2, 20, 200, 400]));
     };
-    for (const key of ROOM_KEYS) await sim.settle(this.#add(STEADY, key));
+    await this.#addToAll();
     addOften();
     for (let round = 0; round < ROUNDS && !this.#failure; round += 1) await this.#round();
     isOver = true;
     await sim.advance(12_000);
-    for (const key of ROOM_KEYS) {
-      if (!(await sim.settle(this.#add(STEADY, key)))) this.#fail('a room stays unavailable', key);
-    }
+    await this.#addToAll();
     await sim.dispose();
-    const events = [...this.#counts.values()].reduce((sum, { size }) => sum + size, 0);
-    return { finding: null, ...this.#failure, events, calls: this.#calls };
+    return { finding: null, ...this.#failure, events: this.#counters.events, calls: this.#calls };
   }
 
   async #round(): Promise<void> {
     const sim = this.#sim;
-    const link = this.#random.float() < 0.5 ? await this.#breakLink() : null;
+    const fault = this.#pick(['none', 'link', 'link', 'link', 'pause', 'pause', 'reset', 'crash']);
+    if (fault === 'reset') await this.#resetNode();
+    else if (fault === 'crash') await this.#crashFirst();
+    else if (fault === 'link') await this.#deployBesideBrokenLink();
+    else await this.#deploy([], fault === 'pause');
+    await sim.waitForConvergence();
+    await sim.advance(3_000);
+    for (const [link, until] of this.#brokenUntil)
+      if (until === Infinity) this.#brokenUntil.set(link, sim.clock.now());
+  }
+
+  async #deploy(link: readonly string[], hasPause: boolean): Promise<void> {
+    const sim = this.#sim;
     const changes: Promise<unknown>[] = [];
     const changed = new Set<string>();
     for (let left = this.#pick([1, 2, 3, 4]); left > 0; left -= 1) {
-      const name = this.#pick(CHANGING);
+      const name = this.#pick([...CHANGING, this.#counters.nodeOf(SINGLETON) ?? STEADY]);
       // A node that stops without a link to a room's next owner loses that room, and reports it.
-      if (changed.has(name) || (this.#up.has(name) && link?.includes(name))) continue;
+      if (name === STEADY || changed.has(name) || (this.#up.has(name) && link.includes(name)))
+        continue;
       changed.add(name);
       this.#rush();
       await sim.advance(this.#pick([0, 100]));
@@ -106,15 +124,49 @@ class Deploys {
       else this.#start(name);
       await sim.advance(this.#pick([0, 5, 50, 500]));
     }
+    if (hasPause) await this.#pause();
     await sim.settle(Promise.all(changes));
     await sim.advance(this.#pick([500, 5_000]));
-    if (link) {
-      this.#note('heal');
-      sim.heal();
-    }
-    await sim.waitForConvergence();
-    await sim.advance(3_000);
-    if (link) this.#brokenUntil.set(`${link}`, sim.clock.now());
+  }
+
+  async #deployBesideBrokenLink(): Promise<void> {
+    await this.#deploy(await this.#breakLink(), false);
+    this.#note('heal');
+    this.#sim.heal();
+  }
+
+  /** Pauses any process, which may be stopping or starting. */
+  async #pause(): Promise<void> {
+    const sim = this.#sim;
+    const name = this.#pick(NAMES.filter((each) => sim.node(each).status !== 'stopped'));
+    const pauseMs = drawPauseMs(this.#random);
+    this.#note(`pause ${name} for ${pauseMs} ms`);
+    for (const other of NAMES) this.#brokenUntil.set(`${[name, other].sort()}`, Infinity);
+    sim.freeze(name);
+    await sim.advance(pauseMs);
+    sim.thaw(name);
+  }
+
+  /** Resets all links of one node once, as a firewall does. */
+  async #resetNode(): Promise<void> {
+    const name = this.#pick([...this.#up, this.#counters.nodeOf(SINGLETON) ?? STEADY]);
+    const others = NAMES.filter((other) => other !== name);
+    this.#note(`reset all links of ${name}`);
+    for (const other of others) this.#brokenUntil.set(`${[name, other].sort()}`, Infinity);
+    this.#sim.resetLinks(name, others);
+    await this.#sim.advance(5_000);
+  }
+
+  /** The first node crashes after it has run steadily, and the others have to find it again. */
+  async #crashFirst(): Promise<void> {
+    if (!this.#up.has('first')) return;
+    await this.#sim.advance(16_000);
+    this.#note('kill first');
+    this.#up.delete('first');
+    this.#sim.kill('first');
+    this.#counters.crashed('first');
+    await this.#sim.advance(this.#pick([0, 3_000, 20_000]));
+    this.#start('first');
   }
 
   /** The link either falls silent, or is also reset. One of its ends may have yet to start. */
@@ -148,28 +200,9 @@ class Deploys {
   }
 
   #serve({ name, cluster, clock }: SimulatedNode): void {
-    const census = fromCallback<{ type: string }, string>(({ input: key }) => {
-      const copies = this.#copies.get(key)?.add(name) ?? new Set();
-      if (copies.size > 1) this.#fail('a room is forked', `${key} runs on ${[...copies]}`);
-      return () => copies.delete(name);
-    });
-    const machine = createMachine(
-      {
-        types: {} as { context: { key: string; count: number }; input: string },
-        context: ({ input }) => ({ key: input, count: 0 }),
-        invoke: { id: 'census', src: 'census', input: ({ context }) => context.key },
-        on: {
-          add: {
-            actions: [
-              assign({ count: ({ context }) => context.count + 1 }),
-              reply(({ context }: { context: { count: number } }) => context.count),
-            ],
-          },
-        },
-      },
-      { actors: { census } },
-    );
+    const machine = this.#counters.machineOn(name);
     this.#handles.set(name, rooms(cluster, { name: 'lots', machine, input: (key) => key }));
+    cluster.actors.behaviors.register(SINGLETON, machine);
     cluster.events$.subscribe((event) => {
       if (event.type === 'warning' && event.code === 'CHARTMESH_STATE_LOST')
         this.#note(`${name}: ${event.message}`);
@@ -179,8 +212,11 @@ class Deploys {
       return new Promise<void>((resolve) => clock.setTimeout(resolve, this.#pick([5, 50, 150])));
     };
     cluster.onStatusChange((status) => {
-      if (status === 'running')
-        cluster.actors.serve('desk', { work }, { concurrency: { work: 2 } }).catch(() => {});
+      if (status !== 'running') return;
+      cluster.actors.serve('desk', { work }, { concurrency: { work: 2 } }).catch(() => {});
+      const offered = cluster.actors.singleton(SINGLETON, { handOver: true, input: SINGLETON });
+      offered.catch(() => {});
+      this.#singletons.set(name, offered);
     });
   }
 
@@ -205,19 +241,26 @@ class Deploys {
   }
 
   #isRunning(name: string): boolean {
-    return this.#up.has(name) && this.#sim.node(name).status === 'running';
+    const { status, isFrozen } = this.#sim.node(name);
+    return this.#up.has(name) && status === 'running' && !isFrozen;
   }
 
-  /** Resolves to whether the room has acknowledged the event. */
+  async #addToAll(): Promise<void> {
+    for (const key of KEYS) {
+      if (await this.#sim.settle(this.#add(STEADY, key))) continue;
+      this.#fail(`${key === SINGLETON ? 'the singleton' : 'a room'} stays unavailable`, key);
+    }
+  }
+
+  /** Resolves to whether the machine has acknowledged the event. */
   async #add(from: string, key: string): Promise<boolean> {
-    const room = this.#handles.get(from)?.get(key);
-    const count = await room?.ask({ type: 'add' }).catch(() => undefined);
-    if (count === undefined) return false;
-    // After the loss of an acknowledged event, a later one gets the same count.
-    const counts = this.#counts.get(key);
-    if (counts?.has(count)) this.#fail('a room is forked', `${key} has counted to ${count} twice`);
-    counts?.add(count);
-    return true;
+    try {
+      const counter =
+        key === SINGLETON ? await this.#singletons.get(from) : this.#handles.get(from)?.get(key);
+      return (await counter?.ask({ type: 'add' })) !== undefined;
+    } catch {
+      return false;
+    }
   }
 
   #callStarted({ line, from, number, at }: Call, on: string): void {
@@ -236,10 +279,13 @@ class Deploys {
 
   #fail(finding: string, text: string): void {
     this.#note(text);
-    this.#failure ??= { finding, detail: this.#history.slice(-12).join('\n') };
+    this.#failure ??= {
+      finding,
+      detail: [this.#history[0], ...this.#history.slice(1).slice(-12)].join('\n'),
+    };
   }
 
   #pick<T>(choices: readonly T[]): T {
-    return choices[Math.floor(this.#random.float() * choices.length)] as T;
+    return pick(this.#random, choices);
   }
 }

@@ -1,25 +1,44 @@
 // Planted bugs in what a deploy must keep. The campaign `deploys` has to find each.
 import { edit } from '../../harness/bundle.mjs';
 
-const MOVES = 'src/sharding/carriers/mesh/shard-moves.ts';
+const MESH = 'src/sharding/carriers/mesh';
+const CANDIDACY = 'src/actors/singleton/candidacy.ts';
+const VOTE = 'src/actors/singleton/vote.ts';
+const FIRST_HOLD = 'src/actors/moving/first-hold.ts';
+const NEWCOMER = 'src/node/dialling/newcomer.ts';
+const REDIALS = 'src/node/dialling/fast-redials.ts';
 const FORKED = 'a room is forked';
+const TWO_SINGLETONS = 'the singleton is forked';
 const REORDERED = 'a key is reordered';
 
 const bug = (name, rule, ...change) => ({ name, rule, edits: [edit(...change)] });
 
 export const DEPLOY_MUTANTS = [
-  bug('a restarted first node holds no room', FORKED, MOVES, 'soughtForMs > 0', 'false'),
+  bug(
+    'a restarted first node holds no room',
+    FORKED,
+    `${MESH}/shard-moves.ts`,
+    'adopter?.outwaitsRequests && this.#node.firstHold.poll()',
+    'false',
+  ),
   bug(
     'a seed that has left is dialled only with backoff',
-    FORKED,
-    'src/node/dialling/fast-redials.ts',
-    "members.view.get(id)?.state === 'left'",
+    undefined,
+    REDIALS,
+    'nodes.some(hasLeft) || (seeksCrashed && isSteady)',
+    '(seeksCrashed && isSteady && !nodes.some(hasLeft))',
+  ),
+  bug(
+    'a seed that has crashed is dialled only with backoff',
+    undefined,
+    REDIALS,
+    '(seeksCrashed && isSteady)',
     'false',
   ),
   bug(
     'no peer is asked about a lost member',
     FORKED,
-    'src/sharding/carriers/mesh/unreached-members.ts',
+    `${MESH}/unreached-members.ts`,
     'const WITNESSES = 3;',
     'const WITNESSES = 0;',
   ),
@@ -29,5 +48,63 @@ export const DEPLOY_MUTANTS = [
     'src/services/key-order.ts',
     'if (question?.keys?.add(calls)) return true;',
     '',
+  ),
+  {
+    name: 'all colliding claims are withdrawn',
+    rule: TWO_SINGLETONS,
+    edits: [
+      edit(VOTE, 'claimants.find((id) => id < self.id)', 'claimants.find((id) => id !== self.id)'),
+      edit(CANDIDACY, 'claimant !== undefined && claimant < self.id', 'claimant !== undefined'),
+    ],
+  },
+  bug(
+    'a vote does not wait for the node that keeps the state',
+    TWO_SINGLETONS,
+    VOTE,
+    "[...roster.nodesWith('candidate', name), ...roster.nodesWith('state', name)]",
+    "roster.nodesWith('candidate', name)",
+  ),
+  bug(
+    'a state of a singleton is kept for only 5 s',
+    TWO_SINGLETONS,
+    'src/actors/singleton/kept-state.ts',
+    'mayElect ? MOVES.maxHoldMs : MOVES.unclaimedMs',
+    'MOVES.unclaimedMs',
+  ),
+  bug(
+    'an election does not wait for a holder whose link was reset',
+    TWO_SINGLETONS,
+    CANDIDACY,
+    'absences.isExpected(id)',
+    'false',
+  ),
+  bug(
+    'released rooms are kept for only 5 s',
+    FORKED,
+    `${MESH}/shard-move.ts`,
+    '(isExpected ? MOVES.maxHoldMs : MOVES.unclaimedMs)',
+    'MOVES.unclaimedMs',
+  ),
+  bug(
+    'rooms wait for only 2 s after a reset',
+    FORKED,
+    'src/actors/moving/absences.ts',
+    '!isBack && !isOnTrial',
+    '!isBack',
+  ),
+  bug(
+    'meeting another new node ends the first hold',
+    undefined,
+    FIRST_HOLD,
+    'isNew === false',
+    'true',
+  ),
+  bug('the first hold ends during a handshake', undefined, NEWCOMER, 'handshakes > 0', 'false'),
+  bug(
+    'the first hold ends before the other nodes are met',
+    TWO_SINGLETONS,
+    FIRST_HOLD,
+    'return host.isJoining();',
+    'return false;',
   ),
 ];

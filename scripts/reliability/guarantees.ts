@@ -239,7 +239,7 @@ starts afresh on another, and a room must be created again. These campaigns have
       },
       deploys: {
         about:
-          'Simulated: overlapping stops, joins and broken links fork no room and reorder no key',
+          'Simulated: deploys beside slow or broken links and pauses lose no state and reorder no key',
         shown: [...PLAYED, ['broken rules', 'broken rules']],
       },
       moves: {

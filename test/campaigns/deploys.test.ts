@@ -2,9 +2,10 @@ import { expect, test } from 'vitest';
 import { play } from '../../campaigns/deploys/play.ts';
 import { allOrFew } from '../support/cases.ts';
 
-// In 13, 24, 27 and 61, a restarted seed first meets a node that cannot name all members.
-test.each(allOrFew([1, 2, 3, 4, 5, 13, 24, 27, 61], [13, 27, 61]))(
-  'overlapping stops, joins and broken links fork no room and reorder no key, with seed %i',
+// In 7, 23 and 55, a restarted seed first meets a node that lacks the link to the singleton. In 72,
+// only the voters know whose link was reset. In 119, a node joins beside one that stops and pauses.
+test.each(allOrFew([1, 2, 3, 4, 7, 23, 55, 72, 119], [55, 72, 119]))(
+  'deploys beside faults of links and pauses lose no state and reorder no key, with seed %i',
   async (seed) => {
     const { finding, detail, events, calls } = await play(seed);
     expect(finding, detail).toBeNull();

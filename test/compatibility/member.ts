@@ -72,10 +72,13 @@ export class Member {
   /** Error output of the process, printed with a failure. */
   #log = '';
 
-  private constructor(build: Build) {
+  private constructor(build: Build, namespace?: string) {
     this.#process = fork(PROGRAM, [folderOf(build), build], {
       serialization: 'advanced',
-      execArgv: [],
+      // `ip` replaces itself with the program, so the process id is the id of the node's process.
+      ...(namespace === undefined
+        ? { execArgv: [] }
+        : { execPath: 'ip', execArgv: ['netns', 'exec', namespace, process.execPath] }),
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
     // Each running task listens for the exit of the process.
@@ -86,9 +89,9 @@ export class Member {
     this.#process.on('message', (reply: Reply) => this.#replies.get(reply.number)?.(reply));
   }
 
-  /** Starts the process, but not its node. */
-  static async fork(build: Build): Promise<Member> {
-    const member = new Member(build);
+  /** Starts the process, in a network namespace if one is given, but not its node. */
+  static async fork(build: Build, namespace?: string): Promise<Member> {
+    const member = new Member(build, namespace);
     await member.#reply(0, 'start');
     return member;
   }

@@ -1,8 +1,8 @@
 /**
  * Makes a machine's guards and actions strict while chartmesh computes one of its transitions. A
  * promise from a guard, an `assign` or an `enqueueActions` then throws, and so does an unknown
- * delay. The literals of an `assign` are copied, so that no two actors share them. A named delay
- * may be a duration or a time, at which XState would fire at once.
+ * delay. The literals of an `assign` are copied, so that no two actors share them. A delay may
+ * be a duration or a time, at which XState would fire at once.
  *
  * XState offers no hook for this, and a copy of the machine would miss the application's wrappers,
  * which call the original. So the inline guards and actions of the machine's state nodes are
@@ -37,6 +37,7 @@ type Resolve = (
 interface BuiltIn {
   readonly resolve: Resolve;
   readonly assignment?: unknown;
+  readonly delay?: unknown;
   readonly collect: (args: { readonly check: Check }, params: unknown) => unknown;
 }
 
@@ -52,7 +53,7 @@ export class StrictParts {
     this.#named = {
       guards: converted(implementations.guards, (each, name) => this.#guard(each, `'${name}'`)),
       actions: converted(implementations.actions, (each, name) => this.#action(each, `'${name}'`)),
-      delays: converted(implementations.delays, delayInMs),
+      delays: converted(implementations.delays, (each, name) => delayInMs(each, `'${name}'`)),
     };
     for (const [, state] of statesOf(machine.root)) {
       const place = `in state '${state.id}'`;
@@ -101,15 +102,22 @@ export class StrictParts {
   /** Null for an action that needs no check. `isDeclared` is false for an enqueued action. */
   #resolveOf(action: unknown, place: string, isDeclared: boolean): Resolve | null {
     if (!isBuiltIn(action)) return null;
-    const fields = isAssign(action)
-      ? { assignment: this.#assignment(action.assignment, `The assign ${place}`, isDeclared) }
-      : { collect: this.#collect(action.collect, place) };
+    const fields = this.#strictFields(action, place, isDeclared);
+    if (fields === null) return null;
     return (scope, snapshot, args, params, _, extra) => {
       if (!this.#isStrict) return action.resolve(scope, snapshot, args, params, action, extra);
       const result = action.resolve(scope, snapshot, args, params, fields, extra);
       const enqueued = result[2]?.map((each) => this.#enqueued(each, place));
       return enqueued ? [result[0], result[1], enqueued] : result;
     };
+  }
+
+  #strictFields(action: BuiltIn, place: string, isDeclared: boolean): object | null {
+    if (isEnqueue(action)) return { collect: this.#collect(action.collect, place) };
+    if (isAssign(action))
+      return { assignment: this.#assignment(action.assignment, `The assign ${place}`, isDeclared) };
+    const delay = delayInMs(action.delay, place);
+    return delay === action.delay ? null : { ...action, delay };
   }
 
   /** The values of an enqueued `assign` are not copied, since they may come from the event. */
@@ -139,8 +147,8 @@ export class StrictParts {
       );
     }
     const resolve = this.#resolveOf(action, place, false);
-    // XState reads only `resolve` of these two actions, and never calls them.
-    return resolve ? Object.assign(() => {}, { resolve }) : action;
+    // XState reads only the fields of its own actions, and never calls them.
+    return resolve ? Object.assign(() => {}, action, { resolve }) : action;
   }
 
   /** A field may hold another thenable than a promise, such as a query builder. */
@@ -153,7 +161,7 @@ export class StrictParts {
   }
 }
 
-function delayInMs(delay: unknown, name: string): unknown {
+function delayInMs(delay: unknown, place: string): unknown {
   if (!isCallback(delay) && typeof delay !== 'object') return delay;
   return (args: never, params: unknown) => {
     const given = isCallback(delay) ? delay(args, params) : delay;
@@ -165,7 +173,7 @@ function delayInMs(delay: unknown, name: string): unknown {
     );
     if (!isTemporal(given) || isValidDelay(delayMs)) return delayMs;
     throw new TypeError(
-      `The delay '${name}' is ${preview(given)}. Use milliseconds, a Duration, an Instant or a ZonedDateTime.`,
+      `The delay ${place} is ${preview(given)}. Use milliseconds, a Duration, an Instant or a ZonedDateTime.`,
     );
   };
 }
@@ -208,5 +216,5 @@ function isCallback(value: unknown): value is Callback {
 }
 
 function isBuiltIn(action: unknown): action is BuiltIn {
-  return isCallback(action) && 'resolve' in action && (isEnqueue(action) || isAssign(action));
+  return isCallback(action) && 'resolve' in action;
 }

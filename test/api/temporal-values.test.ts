@@ -1,6 +1,15 @@
 /** Temporal values have no own properties, so whatever compares or shows them must know them. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { assign, createActor, createMachine, setup, toPromise } from 'xstate';
+import {
+  assign,
+  createActor,
+  createMachine,
+  enqueueActions,
+  raise,
+  sendTo,
+  setup,
+  toPromise,
+} from 'xstate';
 import { describe } from '../../src/api/reports/log.ts';
 import { jsonText } from '../../src/cli/terminal/printer.ts';
 import { inspectValue, isEqual } from '../../src/codec/visible.ts';
@@ -105,6 +114,33 @@ test.each<[string, (nowMs: number) => unknown]>([
   expect(await states()).toEqual(['wait', 'wait', 'wait', 'wait']);
   await sim.advance(40_000);
   expect(await states()).toEqual(['done', 'done', 'done', 'done']);
+});
+
+const MINUTE = Object(Temporal.Duration.from({ minutes: 1 }));
+const RING = { type: 'ring' };
+
+test.each<[string, unknown]>([
+  ['`raise`', raise(RING, { delay: MINUTE })],
+  ['`sendTo`, from a function', sendTo(({ self }) => self, RING, { delay: () => MINUTE })],
+  ['an enqueued `raise`', enqueueActions(({ enqueue }) => enqueue.raise(RING, { delay: MINUTE }))],
+])('a room and an entity wait for a duration that is the inline delay of %s', async (_, entry) => {
+  const { sim, cluster } = await start();
+  const machine = createMachine({
+    initial: 'waiting',
+    states: { waiting: { entry: Object(entry), on: { ring: 'rung' } }, rung: {} },
+  });
+  const all = await sim.settle(
+    Promise.all([
+      rooms(cluster, { name: 'bells', machine }).create('a'),
+      entities(cluster, defineKind({ name: 'alarms', machine }), { store: sim.store }).create('a'),
+    ]),
+  );
+  const values = () =>
+    sim.settle(Promise.all(all.map(async (one) => (await one.snapshot()).value)));
+  await sim.advance(55_000);
+  expect(await values()).toEqual(['waiting', 'waiting']);
+  await sim.advance(10_000);
+  expect(await values()).toEqual(['rung', 'rung']);
 });
 
 test('a duration with months is refused as a sleep and as a delay', async () => {

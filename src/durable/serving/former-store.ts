@@ -75,11 +75,15 @@ export class FormerStore {
    * @throws StoreSetupError, StoreError
    */
   async admit(kind: string, own: OwnStore): Promise<void> {
+    await this.retrying(() => this.#admit(kind, own));
+    if (!this.#isStopped) this.#alarm.setWithin(MIN_INTERVAL_MS);
+  }
+
+  /** Repeats a check while the cluster's store is unavailable, until this node stops. */
+  async retrying<T>(check: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        await this.#admit(kind, own);
-        if (!this.#isStopped) this.#alarm.setWithin(MIN_INTERVAL_MS);
-        return;
+        return await check();
       } catch (error) {
         // The session is closed if the node has just stopped its last kind of the cluster's store.
         const mayPass = StoreError.is(error) && (error.retryable || error.reason === 'closed');

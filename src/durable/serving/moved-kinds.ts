@@ -116,7 +116,9 @@ export class MovedKinds {
     const ofCluster = this.#host.clusterStore();
     if (ofCluster === null || ofCluster === store || ofCluster.name === 'memory') return { kinds };
     const beforeCreation = async () => {
-      for (const kind of kinds) if (!(await this.#former.wouldBeginEmpty(kind, null))) return;
+      const former = this.#former;
+      for (const kind of kinds)
+        if (!(await former.retrying(() => former.wouldBeginEmpty(kind, null)))) return;
       const own = { name: store.name, cluster: this.#cluster };
       if (kinds[0]) throw emptyStartError(own, kinds[0], ofCluster.addressOf(this.#cluster));
     };

@@ -1,5 +1,6 @@
 /**
- * Announces this node's endpoints to one run of a peer, with one unconfirmed message at a time.
+ * Announces this node's endpoints to one run of a peer, in batches. The next batch follows once the
+ * peer has confirmed the last, so a slow peer gets only the latest notice of each endpoint.
  *
  * An endpoint is a message receiver that is not an actor, such as that of a mesh transport. To
  * announce it is to send the peer its number, its kind and its notice: the data that it publishes
@@ -15,6 +16,11 @@ import { pieceBytes } from '../names/entry.ts';
 
 /** The delay before retrying a message that found the outbox full, or got no reply. */
 const RETRY_MS = 100;
+/**
+ * The most messages in a batch. Each kind of rooms has an endpoint, so a round trip for each would
+ * outlast a stop on slow links. The limit is far below `FIXED.maxSystemAsks`.
+ */
+const MAX_BATCH = 100;
 /** A pseudo-number in `#changed` that requests the list of all endpoints. No endpoint has it. */
 const ALL = SYSTEM_ACTOR;
 
@@ -80,11 +86,9 @@ export class Announcements extends NodePart<Host> {
   async #flush(): Promise<void> {
     this.node.ports.clock.clearTimeout(this.#retry);
     this.#isSending = true;
-    for (const number of this.#changed) {
-      this.#changed.delete(number);
-      if (await this.#sendChange(number)) continue;
-      this.#changed.add(number);
-      break;
+    while (this.#changed.size > 0) {
+      const confirmed = await Promise.all(this.#sendBatch());
+      if (confirmed.includes(false)) break;
     }
     this.#isSending = false;
     if (this.#association.isClosed) return this.close();
@@ -98,11 +102,24 @@ export class Announcements extends NodePart<Host> {
     for (const done of waiting) done();
   }
 
+  /** A batch ends early at a busy outbox, so that large notices leave room for other messages. */
+  #sendBatch(): Promise<boolean>[] {
+    const sent: Promise<boolean>[] = [];
+    for (const number of [...this.#changed].slice(0, MAX_BATCH)) {
+      this.#changed.delete(number);
+      sent.push(this.#sendChange(number));
+      if (this.#association.outbox?.isBusy) break;
+    }
+    return sent;
+  }
+
+  /** Resolves to whether the peer has confirmed the change. Otherwise it is scheduled again. */
   async #sendChange(number: number): Promise<boolean> {
     try {
       await this.#association.askSystem(this.#messageAbout(number));
       return true;
     } catch {
+      this.#changed.add(number);
       return false;
     }
   }

@@ -14,6 +14,7 @@ import { doneWithin } from '../../support/timers.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
 import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
+import type { ReplyTo } from '../association/reply-to.ts';
 import {
   type AskHandlers,
   NodePart,
@@ -46,6 +47,8 @@ export interface Endpoint extends Announcement {
 export interface EndpointHandler {
   /** Endpoints of the same kind are notified of each other. */
   readonly kind: string;
+  /** Whether it is about to announce that it serves shards. */
+  readonly isJoining?: boolean;
   received(message: unknown, from: Association): void;
   /** Whether the senders of one-way messages should pause. */
   isBackedUp?(): boolean;
@@ -131,12 +134,10 @@ export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
     },
     'station.all': (_, replyTo, from) => {
       if (from.isGuest) return replyTo.hold(this.whenSynced(from, () => replyTo.send(true)));
-      const announcements = this.#announcements.get(from);
-      if (announcements === undefined) return replyTo.send(true);
-      // Drop the callback if the caller gives up. Otherwise callbacks would pile up for a peer that
-      // never confirms the announcements.
-      replyTo.hold(announcements.whenDone(() => replyTo.send(true)));
+      this.#replyWhenKnown(from, replyTo, () => true);
     },
+    'station.joining': ([kind], replyTo, from) =>
+      this.#replyWhenKnown(from, replyTo, () => this.#ofKind(kind).some((each) => each.isJoining)),
     'station.others': ([kind, ...known], replyTo, from) => {
       if (from.isGuest || !isActorName(kind)) return replyTo.fail('failed', 'no');
       const skipped = new Set([...known, from.nodeId, this.node.self.id]);
@@ -243,6 +244,15 @@ export class Endpoints extends NodePart<EndpointsHost> implements SystemPart {
     return this.#waitForNodes((association) =>
       association.askSystem(['station.all'], options).catch(() => {}),
     );
+  }
+
+  /** Replies once the asking node knows all endpoints of this node. */
+  #replyWhenKnown(from: Association, replyTo: ReplyTo<boolean>, answer: () => boolean): void {
+    const announcements = this.#announcements.get(from);
+    if (announcements === undefined) return replyTo.send(answer());
+    // Drop the callback if the caller gives up. Otherwise callbacks would pile up for a peer that
+    // never confirms the announcements.
+    replyTo.hold(announcements.whenDone(() => replyTo.send(answer())));
   }
 
   /** Calls `wait` for each connected node. Resolves when all calls have resolved, or on timeout. */

@@ -126,6 +126,7 @@ describe('the architecture check, given a line that breaks a rule,', () => {
       'transport/ only',
     ],
     ['tls', 'src/api/a.ts', "import * as tls from 'node:tls';", 'transport/ only'],
+    ['tls at the start', 'src/transport/a.ts', "import { connect } from 'node:tls';", 'nodeTls()'],
     ['Node.js in the client', 'src/client/a.ts', "import 'node:util';", 'runs in browsers'],
     ['Node.js in a general helper', 'src/support/a.ts', "import 'node:util';", 'runs in browsers'],
     ['xstate in the client', 'src/client/a.ts', "import { x } from 'xstate';", 'runs in browsers'],

@@ -1,9 +1,10 @@
 /** The dialling end of a TLS link. TLS begins right after the TCP connection. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { connect, type SecureContext, type TLSSocket } from 'node:tls';
+import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Link } from '../ports.ts';
 import { refused } from '../wire/handshake/outcome.ts';
+import { nodeTls } from './node-tls.ts';
 import { endpoint } from './tcp-link.ts';
 import { faulty, linkError, OTHER_KIND } from './tls-fault.ts';
 import { type TlsEnd, TlsLink } from './tls-link.ts';
@@ -30,7 +31,11 @@ export function beginClient(
   context: SecureContext,
   end: TlsEnd,
 ): void {
-  const stream = connect({ ...clientOptions(settings), socket: raw, secureContext: context });
+  const stream = nodeTls().connect({
+    ...clientOptions(settings),
+    socket: raw,
+    secureContext: context,
+  });
   stream.on('error', (error) => end.failed(linkError(error)));
   stream.once('close', () => end.closed());
   stream.once('secureConnect', () => {

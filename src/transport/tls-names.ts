@@ -1,7 +1,8 @@
 /** Checks whether a certificate names a node, by its host or by its cluster and name. */
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import type { PeerCertificate } from 'node:tls';
 import { shortened } from '../errors/short-text.ts';
 import type { NodeClaim } from '../ports.ts';
+import { nodeTls } from './node-tls.ts';
 
 /** The most characters of a certificate's names that an error message quotes. */
 const MAX_NAMES_LENGTH = 200;
@@ -18,7 +19,7 @@ export function nameProblem(certificate: PeerCertificate, claim: NodeClaim): str
   if (names.includes(`URI:${uri}`)) return null;
   // Ignore the subject's CN: the key's owner chose it, and a CA need not verify it.
   const bare = { ...certificate, subject: { ...certificate.subject, CN: '' } };
-  if (checkServerIdentity(claim.host, bare) === undefined) return null;
+  if (nodeTls().checkServerIdentity(claim.host, bare) === undefined) return null;
   const named = names.length > 0 ? names.join(', ') : 'nothing';
   return (
     `its certificate names ${shortened(named, MAX_NAMES_LENGTH)}, and neither the host ${claim.host} ` +

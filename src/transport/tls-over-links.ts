@@ -1,7 +1,7 @@
 /** TLS 1.3 over the links of a network that has no sockets. */
 import { Duplex } from 'node:stream';
-import { createServer } from 'node:tls';
 import type { Link, Network } from '../ports.ts';
+import { nodeTls } from './node-tls.ts';
 import { beginClient } from './tls-client.ts';
 import { linkError } from './tls-fault.ts';
 import { type TlsEnd, TlsLink } from './tls-link.ts';
@@ -59,7 +59,7 @@ function secured(plain: Link, begin: (raw: Duplex, end: TlsEnd) => void): TlsLin
  * they have no socket addresses.
  */
 function beginServer(raw: Duplex, settings: TlsSettings, end: TlsEnd): void {
-  const server = createServer(serverOptions(settings));
+  const server = nodeTls().createServer(serverOptions(settings));
   server.on('secureConnection', (stream) => {
     stream.on('error', (error) => end.failed(linkError(error)));
     stream.once('close', () => end.closed());

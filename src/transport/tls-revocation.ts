@@ -1,5 +1,5 @@
 /** Checks lists of revoked certificates. */
-import { createSecureContext } from 'node:tls';
+import { nodeTls } from './node-tls.ts';
 
 const PEM_LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
@@ -16,7 +16,7 @@ export function isReadable(text: string): boolean {
   // node:tls would drop an incomplete list, and the node would admit its revoked certificates.
   if (text.replace(PEM_LIST, '').includes('X509 CRL')) return false;
   try {
-    for (const crl of lists) createSecureContext({ crl });
+    for (const crl of lists) nodeTls().createSecureContext({ crl });
     return lists.length > 0;
   } catch {
     return false;

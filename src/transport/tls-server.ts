@@ -1,7 +1,8 @@
 /** The accepting end of a TLS link. TLS begins when the owner opens the link. */
 import type { Socket } from 'node:net';
-import { createServer, type Server } from 'node:tls';
+import type { Server } from 'node:tls';
 import type { Link, LinkError, SocketAddress } from '../ports.ts';
+import { nodeTls } from './node-tls.ts';
 import { endpoint } from './tcp-link.ts';
 import { linkError } from './tls-fault.ts';
 import { type TlsEnd, TlsLink } from './tls-link.ts';
@@ -32,7 +33,7 @@ export class TlsTerminator {
 
   constructor(settings: TlsSettings) {
     this.#settings = settings;
-    this.#server = createServer(serverOptions(settings));
+    this.#server = nodeTls().createServer(serverOptions(settings));
     this.#server.on('secureConnection', (stream) => {
       const waiting = this.#take(stream);
       if (!waiting) {

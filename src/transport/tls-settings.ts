@@ -1,11 +1,7 @@
 /** The settings of encrypted links, and the options of node:tls for them. */
 import { constants } from 'node:crypto';
-import {
-  createSecureContext,
-  type SecureContext,
-  type SecureContextOptions,
-  type TlsOptions,
-} from 'node:tls';
+import type { SecureContext, SecureContextOptions, TlsOptions } from 'node:tls';
+import { nodeTls } from './node-tls.ts';
 import { singleLists } from './tls-revocation.ts';
 
 /** PEM strings. `ca` may hold several CAs, so that one can replace another. */
@@ -64,10 +60,10 @@ const contexts = new WeakMap<TlsCertificates, SecureContext>();
 
 /** Throws for keys and certificates which OpenSSL cannot use. */
 export function secureContext(settings: TlsSettings): SecureContext {
-  if (settings.kind === 'anonymous') return createSecureContext(ANONYMOUS);
+  if (settings.kind === 'anonymous') return nodeTls().createSecureContext(ANONYMOUS);
   const { certificates } = settings;
   return contexts.getOrInsertComputed(certificates, () =>
-    createSecureContext(contextOptions(settings)),
+    nodeTls().createSecureContext(contextOptions(settings)),
   );
 }
 

@@ -29,6 +29,9 @@ export function packageProblem(path: string, imported: Import): string | null {
       return `loads ${specifier}: sockets live in transport/ only, others get a Network (ports.ts); only ${PURE_NET.join(', ')} are free, by name`;
     }
   }
+  if (['node:tls', 'tls'].includes(specifier) && !imported.typeOnly) {
+    return `loads ${specifier} at each start, even without TLS: import its types only, and call nodeTls() of transport/node-tls.ts`;
+  }
   if (PURE.includes(part) && isImpureBuiltin(imported)) {
     return `loads ${specifier} in ${part}/, which reads no clock, no randomness and does no I/O: pass the value in (ports.ts)`;
   }

@@ -12,7 +12,7 @@ export const nameOf = (index) => `n${index}`;
 export const hostOf = (index) => `127.${NETWORK}.${Math.floor(index / 250)}.${1 + (index % 250)}`;
 
 /** All nodes join through node 0. */
-export const seedsOf = (index) => (index === 0 ? [] : [`${hostOf(0)}:${PORT}`]);
+export const seedsOf = (index, port = PORT) => (index === 0 ? [] : [`${hostOf(0)}:${port}`]);
 
 /** The monotonic clock of the host, which all its processes share. */
 export const nowMs = () => Number(process.hrtime.bigint()) / 1e6;

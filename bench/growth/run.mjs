@@ -3,12 +3,15 @@
 // It needs Linux, and exits with 1 if chartmesh reports a false `nodeDown` or a phase fails.
 //
 //   npm run bench -- growth [--nodes 50,100,150,200] [--serf 20] [--processes 3] [--json file]
+//
+// With `--release`, it only compares idle nodes with those of the last release.
 import { writeFileSync } from 'node:fs';
-import { readOptions, text, whole } from '../../harness/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { chartmesh } from './chartmesh.mjs';
+import { IdleComparison } from './release.mjs';
 import { serf } from './serf.mjs';
-import { Trial } from './trial.mjs';
+import { HEARTBEAT_MS, Trial } from './trial.mjs';
 
 const PHASES = ['form', 'idle', 'replace', 'kill', 'freeze'];
 const PHASE_LIMIT_MS = 900_000;
@@ -24,9 +27,11 @@ const options = readOptions({
   serf: sizes('20'),
   processes: whole(3, { max: 1_000 }),
   'idle-seconds': whole(15, { max: 3_600 }),
+  release: flag,
   json: text(undefined, 'the name of a file', (name) => name !== ''),
 });
-const idleMs = options['idle-seconds'] * 1_000;
+// A part of an interval would contain either all heartbeats or none.
+const idleMs = Math.ceil((options['idle-seconds'] * 1_000) / HEARTBEAT_MS) * HEARTBEAT_MS;
 
 /** The figures by their name, and then by system and size. */
 const table = {};
@@ -34,13 +39,17 @@ const problems = [];
 console.log(machine());
 try {
   // Look for Serf first, so that its absence does not fail the run after several minutes.
-  const agents = options.serf === '' ? null : await serf();
+  const agents = options.serf === '' || options.release ? null : await serf();
   const own = sizesIn(options.nodes);
   if (own.length > 0) {
-    const { falseDowns } = await measure(await chartmesh(options.processes, own.at(-1)), own);
+    const trial = options.release
+      ? await IdleComparison.start(options.processes, own.at(-1), idleMs)
+      : new Trial(await chartmesh(options.processes, own.at(-1)), idleMs);
+    await measure('chartmesh', trial, own);
+    const { falseDowns } = trial;
     if (falseDowns > 0) problems.push(`chartmesh reported ${falseDowns} false nodeDown`);
   }
-  if (agents) await measure(agents, sizesIn(options.serf));
+  if (agents) await measure('Serf', new Trial(agents, idleMs), sizesIn(options.serf));
 } catch (error) {
   problems.push(error.message);
 }
@@ -51,16 +60,15 @@ if (options.json) writeFileSync(options.json, `${JSON.stringify(results, null, 2
 // Any remaining nodes end with this process.
 process.exit(problems.length > 0 ? 1 : 0);
 
-async function measure(system, wanted) {
-  const trial = new Trial(system, idleMs);
+async function measure(product, trial, wanted) {
   for (const size of wanted) {
-    const column = `${system.name}, ${size}`;
+    const column = `${product}, ${size}`;
     const record = (name, value) => {
       table[name] = { ...table[name], [column]: value };
       console.log(`  ${name}: ${value}`);
     };
     try {
-      for (const phase of PHASES) {
+      for (const phase of PHASES.filter((name) => name in trial)) {
         console.log(`${Math.round(process.uptime())} s: ${column} nodes: ${phase}`);
         const figures = await Promise.race([trial[phase](size), timeLimit(phase)]);
         for (const [name, value] of Object.entries(figures)) record(name, +value.toPrecision(3));
@@ -69,12 +77,11 @@ async function measure(system, wanted) {
       record('false nodeDown so far', trial.falseDowns);
     }
   }
-  await system.end();
-  return trial;
+  await trial.end();
 }
 
 function timeLimit(phase) {
-  const ms = PHASE_LIMIT_MS + idleMs;
+  const ms = PHASE_LIMIT_MS + 10 * idleMs;
   const error = new Error(`the phase '${phase}' has not ended after ${ms} ms`);
   return new Promise((_, reject) => setTimeout(reject, ms, error));
 }

@@ -15,7 +15,6 @@ export async function serf() {
     if (child.kill(signal)) await once(child, 'exit');
   };
   return {
-    name: 'Serf',
     pids: () => [...agents.values()].map(({ child }) => child.pid),
     start: async (index) => agents.set(index, await startAgent(index, downs)),
     stop: (index) => end(index, 'SIGINT'),

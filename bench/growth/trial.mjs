@@ -8,6 +8,8 @@ const REPLACEMENTS = 3;
 /** Long enough for new nodes to check their advertised addresses, and for one heartbeat. */
 const SETTLE_MS = 5_000;
 const POLL_MS = 100;
+/** The default interval. All nodes of a host send their heartbeats at the same moment. */
+export const HEARTBEAT_MS = 5_000;
 
 export class Trial {
   #system;
@@ -17,6 +19,8 @@ export class Trial {
   #nextIndex = 0;
   #formingMs = 0;
   #formingCpuMs = 0;
+  /** The cores that the idle cluster uses at its present size. */
+  #idleCores = 0;
   /** When the benchmark began to end each node, by name. */
   #endedAt = new Map();
   #downs = [];
@@ -24,6 +28,10 @@ export class Trial {
   constructor(system, idleMs) {
     this.#system = system;
     this.#idleMs = idleMs;
+  }
+
+  end() {
+    return this.#system.end();
   }
 
   /** The reports about nodes that the benchmark had not ended, since the cluster's start. */
@@ -39,7 +47,7 @@ export class Trial {
         const length = Math.min(JOINING_AT_ONCE, size - this.#indexes.length);
         await Promise.all(Array.from({ length }, () => this.#add()));
       }
-      await this.#untilAllCount(size);
+      await this.untilAllCount(size);
     });
     this.#formingMs += ms;
     this.#formingCpuMs += cpuMs;
@@ -54,7 +62,8 @@ export class Trial {
     const system = this.#system;
     await wait(SETTLE_MS);
     const { ms, cpuMs, bytes } = await costOf(system, () => wait(this.#idleMs));
-    await this.#untilAllCount(size);
+    this.#idleCores = cpuMs / ms;
+    await this.untilAllCount(size);
     return {
       'idle node: % of a core': (100 * cpuMs) / ms / size,
       'idle node: kB/s sent': bytes / ms / size,
@@ -62,25 +71,32 @@ export class Trial {
     };
   }
 
-  /** The first steps of a rolling deploy. The seed stays. */
+  /**
+   * The first steps of a rolling deploy. The seed stays. Their cost is what the cluster uses beyond
+   * its idle load. That load comes in bursts, so the measurement lasts whole heartbeat intervals.
+   */
   async replace(size) {
     let joinMs = 0;
-    const { cpuMs } = await costOf(this.#system, async () => {
+    const { ms, cpuMs } = await costOf(this.#system, async () => {
+      const firstAt = nowMs();
       for (let step = 0; step < REPLACEMENTS; step += 1) {
         const [oldest] = this.#indexes.splice(1, 1);
         this.#endedAt.set(nameOf(oldest), nowMs());
         await this.#system.stop(oldest);
-        await this.#untilAllCount(size - 1);
+        await this.untilAllCount(size - 1);
         const beganAt = nowMs();
         const name = await this.#add();
-        await this.#untilAllCount(size);
+        await this.untilAllCount(size);
         if (this.#system.hasTopic) await this.#untilAll(({ lastMessage }) => lastMessage === name);
         joinMs += nowMs() - beganAt;
       }
+      await wait(HEARTBEAT_MS - ((nowMs() - firstAt) % HEARTBEAT_MS));
     });
+    const idleCpuMs = this.#idleCores * ms;
     return {
       'replacement: ms until all know the new node': joinMs / REPLACEMENTS,
-      'replacement: CPU ms of the cluster': cpuMs / REPLACEMENTS,
+      'replacement: CPU ms above the idle load': (cpuMs - idleCpuMs) / REPLACEMENTS,
+      'replacement: CPU ms of idle load, subtracted': idleCpuMs / REPLACEMENTS,
     };
   }
 
@@ -90,7 +106,8 @@ export class Trial {
   }
 
   async freeze(size) {
-    return { 'freeze: ms until all know': (await this.#loseOne(size, 'SIGSTOP')).ms };
+    const { ms, avoidedMs } = await this.#loseOne(size, 'SIGSTOP');
+    return { 'freeze: ms until all avoid it': avoidedMs, 'freeze: ms until all know': ms };
   }
 
   async #add() {
@@ -104,19 +121,23 @@ export class Trial {
   async #loseOne(size, signal) {
     const index = this.#nextIndex++;
     const child = await this.#system.startAlone(index);
-    await this.#untilAllCount(size + 1);
+    await this.untilAllCount(size + 1);
     await wait(SETTLE_MS);
+    const endWatch = await this.#system.watchAvailability?.(index);
     const [rssBytes, sentAt] = [rssBytesOf(child.pid), nowMs()];
     this.#endedAt.set(nameOf(index), sentAt);
     child.kill(signal);
-    await this.#untilAllCount(size);
+    await this.untilAllCount(size);
     child.kill('SIGKILL');
     const times = this.#downs.filter(({ name }) => name === nameOf(index)).map(({ at }) => at);
-    return { ms: Math.max(...times) - sentAt, rssBytes };
+    const downAt = Math.max(...times);
+    // Serf reports no suspicion to applications, so they avoid a member only once it has failed.
+    const avoidedAt = endWatch ? await endWatch() : downAt;
+    return { ms: downAt - sentAt, avoidedMs: avoidedAt - sentAt, rssBytes };
   }
 
   /** Waits until each node counts this many members, including itself. */
-  #untilAllCount(size) {
+  untilAllCount(size) {
     return this.#untilAll(({ members }) => members === size);
   }
 

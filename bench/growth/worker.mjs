@@ -1,6 +1,7 @@
 // One process with several nodes, each with its own address and links.
-import { createTestCluster } from '../../dist/testing/index.js';
 import { nowMs } from './layout.mjs';
+
+const { createTestCluster } = await import(`${process.argv[2]}testing/index.js`);
 
 const METHODS = Object.fromEntries(
   Array.from({ length: 10 }, (_, index) => [`method${index}`, (input) => input]),
@@ -8,6 +9,8 @@ const METHODS = Object.fromEntries(
 
 const nodes = new Map();
 const downs = [];
+/** For each node: its subscription, and since when it does not list the watched node. */
+let watches = [];
 
 const COMMANDS = {
   async start(config) {
@@ -39,6 +42,21 @@ const COMMANDS = {
   async stop(name) {
     await nodes.get(name).cluster.stop();
     nodes.delete(name);
+  },
+  /** Watches a single node, and only for a while, so that no other phase pays for the search. */
+  watch(name) {
+    watches = [...nodes.values()].map(({ cluster }) => {
+      const watch = { missingSince: null };
+      watch.subscription = cluster.availableNodes$.subscribe((available) => {
+        if (available.some((node) => node.name === name)) watch.missingSince = null;
+        else watch.missingSince ??= nowMs();
+      });
+      return watch;
+    });
+  },
+  endWatch() {
+    for (const { subscription } of watches) subscription.unsubscribe();
+    return watches.splice(0).map(({ missingSince }) => missingSince);
   },
   status: () => ({
     nodes: [...nodes.values()].map(({ members, lastMessage }) => ({ members, lastMessage })),

@@ -51,6 +51,7 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
       return pings.answered(session, message.nonce);
     case 'leave':
       session.published = message.published ?? 0;
+      if (message.metBy && !session.isGuest) parts.metRuns.peerWasMetBy(session, message.metBy);
       session.send({ type: 'leaveAck' });
       return sessionLifecycle.lose(session, 'left', { type: 'leave' });
     case 'leaveAck':

@@ -3,6 +3,7 @@
  *
  * A heartbeat contains the digest of the sender's live runs, and says whether the sender has a
  * session with all of them. If this node's view has the same digest, it knows which runs those are.
+ * A run may leave before any heartbeat, so its goodbye says likewise that all of them have met it.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { ViewEntry } from '../../membership/view.ts';
@@ -27,6 +28,8 @@ export class MetRuns extends Part<Parts> {
   /** Peers with the same view share one set. */
   readonly #uidsByPeer = new WeakMap<Session, ReadonlySet<string>>();
   #mesh: Mesh | null = null;
+  /** Only the last goodbye is kept, because the notices about a lost run follow it at once. */
+  #goodbye: { readonly uid: string; readonly metBy: ReadonlySet<string> } | null = null;
 
   /** Whether this node has a session with each other live run of its view. */
   get isMeshed(): boolean {
@@ -39,8 +42,25 @@ export class MetRuns extends Part<Parts> {
     this.#uidsByPeer.set(session, this.#currentMesh().liveUids);
   }
 
+  /**
+   * The digest of the view, if each other live run in it has met this node. A session does not
+   * prove that, nor does `hello`: an acceptor sends it before it adds the session to its table.
+   */
+  get metBy(): string | undefined {
+    const { members, sessions } = this.parts;
+    const isMutual = (session: Session) => session.hasReceivedData || session.beatsReceived > 0;
+    return this.isMeshed && sessions.ofNodes.every(isMutual) ? members.view.digest : undefined;
+  }
+
+  /** Notes that each live run of the view with this digest has met the peer, which is leaving. */
+  peerWasMetBy(session: Session, digest: string): void {
+    if (digest !== this.parts.members.view.digest) return;
+    this.#goodbye = { uid: session.peerUid, metBy: this.#currentMesh().liveUids };
+  }
+
   /** False if it is unknown, as for a new link. */
   hasMet(peer: { readonly nodeId: NodeId; readonly uid: string }, uid: string): boolean {
+    if (this.#goodbye?.uid === uid && this.#goodbye.metBy.has(peer.uid)) return true;
     const session = this.parts.sessions.with(peer.nodeId);
     return session?.peerUid === peer.uid && this.#uidsByPeer.get(session)?.has(uid) === true;
   }

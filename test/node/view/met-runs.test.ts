@@ -22,8 +22,8 @@ function nodeWithView() {
   const [view, sessions] = [new View(10), new SessionTable()];
   for (const uid of ['a1', 'b1', 'c1']) view.put(runOf(uid));
   const metRuns = new MetRuns({ members: { view, self: runOf('a1') }, sessions });
-  const link = (uid: string) => {
-    const session = { peerId: runOf(uid).id, peerUid: uid } as Session;
+  const link = (uid: string, received: Partial<Session> = {}) => {
+    const session = { peerId: runOf(uid).id, peerUid: uid, ...received } as Session;
     sessions.add(session);
     return session;
   };
@@ -55,6 +55,68 @@ test('a meshed peer has met only the live runs of a view that both nodes had', (
   expect(hasMet('b2', 'c1')).toBe(false);
 });
 
+test('a goodbye says that all have met a node only once each has sent data or a heartbeat', () => {
+  const { link, metRuns, view } = nodeWithView();
+  link('b1', { hasReceivedData: true });
+  expect(metRuns.metBy).toBeUndefined();
+  const session = link('c1', { hasGreeted: true, beatsReceived: 0 });
+  expect(metRuns.metBy).toBeUndefined();
+  session.beatsReceived = 1;
+  expect(metRuns.metBy).toBe(view.digest);
+});
+
+test('a goodbye counts only for its sender, and for the live runs of a view that both had', () => {
+  const { hasMet, link, metRuns, view } = nodeWithView();
+  const [session, { digest }] = [link('b1'), view];
+  view.put(runOf('d1'));
+  metRuns.peerWasMetBy(session, digest);
+  expect(hasMet('c1', 'b1')).toBe(false);
+  metRuns.peerWasMetBy(session, view.digest);
+  view.put(runOf('e1'));
+  expect(['c1', 'c2', 'd1', 'e1'].filter((peer) => hasMet(peer, 'b1'))).toEqual(['c1', 'd1']);
+  expect(hasMet('c1', 'd1')).toBe(false);
+});
+
+/** The nodes that are sent a notice of a lost publisher from now on. */
+function watchNotices() {
+  const send = vi.spyOn(Association.prototype, 'send');
+  onTestFinished(() => send.mockRestore());
+  return () =>
+    send.mock.calls.flatMap(([, message], index) =>
+      Array.isArray(message) && message[0] === 'topic.lost'
+        ? (send.mock.contexts[index] as Association).nodeId.slice(0, 2)
+        : [],
+    );
+}
+
+test.each([
+  ['stop', [], { gaps: 0, notices: 0 }],
+  ['kill', [], { gaps: 1, notices: 12 }],
+  ['stop', ['n4'], { gaps: 1, notices: 9 }],
+] as const)(
+  'the %s of a publisher before its first heartbeat, if it was cut from %j, causes %j',
+  async (end, unreached, expected) => {
+    const sim = createSimulation({ seed: 1, nodes: 5, config: { heartbeatIntervalMs: 60_000 } });
+    onTestFinished(() => sim.dispose());
+    for (const name of unreached) sim.cut('n5', name);
+    for (const name of ['n1', 'n2', 'n3', 'n4']) sim.start(name);
+    await sim.advance(2_000);
+    let gaps = 0;
+    sim
+      .node('n4')
+      .cluster.topic('news')
+      .gaps$.subscribe(() => gaps++);
+    sim.start('n5');
+    await sim.advance(8_000);
+    sim.node('n5').cluster.topic('news').publish('hello');
+    await sim.advance(100);
+    const receivers = watchNotices();
+    sim[end]('n5');
+    await sim.advance(1_000);
+    expect({ gaps, notices: receivers().length }).toEqual(expected);
+  },
+);
+
 test.each([
   ['stop', [], { gaps: 0, receivers: [] }],
   ['kill', [], { gaps: 1, receivers: [] }],
@@ -75,15 +137,9 @@ test.each([
       .node('n4')
       .cluster.topic('news')
       .gaps$.subscribe(() => gaps++);
-    const send = vi.spyOn(Association.prototype, 'send');
-    onTestFinished(() => send.mockRestore());
+    const receivers = watchNotices();
     sim[end]('n5');
     await sim.advance(1_000);
-    const receivers = send.mock.calls.flatMap(([, message], index) =>
-      Array.isArray(message) && message[0] === 'topic.lost'
-        ? (send.mock.contexts[index] as Association).nodeId.slice(0, 2)
-        : [],
-    );
-    expect({ gaps, receivers }).toEqual(expected);
+    expect({ gaps, receivers: receivers() }).toEqual(expected);
   },
 );

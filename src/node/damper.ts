@@ -51,6 +51,8 @@ export class Damper extends Part<Parts> {
   readonly #held = new Map<NodeId, Timer>();
   /** When each node said goodbye. Neither a goodbye nor the start that follows it is a flap. */
   readonly #left = new Map<NodeId, number>();
+  /** No node's last up or down is older, so nothing expires until a window after this time. */
+  #oldestAt = this.parts.clock.now();
 
   up(id: NodeId): void {
     const holdMs = this.#left.delete(id) ? 0 : this.#note(id, true);
@@ -76,10 +78,16 @@ export class Damper extends Part<Parts> {
 
   /** Forgets the nodes that have been steady for a whole window. */
   sweep(now: number): void {
+    if (now - this.#oldestAt < FLAP_WINDOW_MS) return;
+    this.#oldestAt = now;
     for (const [id, flapping] of this.#flapping) {
       if (isSteady(flapping, now)) this.#flapping.delete(id);
+      else this.#oldestAt = Math.min(this.#oldestAt, Math.max(...flapping.at));
     }
-    for (const [id, at] of this.#left) if (now - at >= FLAP_WINDOW_MS) this.#left.delete(id);
+    for (const [id, at] of this.#left) {
+      if (now - at >= FLAP_WINDOW_MS) this.#left.delete(id);
+      else this.#oldestAt = Math.min(this.#oldestAt, at);
+    }
   }
 
   stop(): void {

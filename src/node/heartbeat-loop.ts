@@ -4,6 +4,9 @@
  * The timer fires at the earliest deadline, and at least once per sweep interval. After a pause of
  * this process, timers run before sockets are read, so silence is judged only after an I/O poll. If
  * the timer fires late, its delay is first deducted from the silence of every peer.
+ *
+ * A tick that finds all sessions healthy notes when the first of them may need attention. Until
+ * then, or until the next heartbeat or any `Activity`, the loop rests: its ticks read no session.
  */
 
 import {
@@ -13,7 +16,7 @@ import {
   intervalPassed,
   troubled,
 } from '../membership/health.ts';
-import { isPause, nextBeatMs, sweepTickMs } from '../membership/liveness.ts';
+import { isPause, nextBeatMs, suspectAfterMs, sweepTickMs } from '../membership/liveness.ts';
 import type { Timer } from '../ports.ts';
 import { Part } from './charts/part.ts';
 import type { NodeParts } from './parts.ts';
@@ -49,6 +52,10 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   #beatAt =
     this.#createdAt + nextBeatMs(this.#createdAt - this.#clock.machineStartedAt, this.#intervalMs);
   #isRunning = false;
+  /** The earliest time at which a session may need attention, unless one is stirred before. */
+  #restUntil = Number.NEGATIVE_INFINITY;
+  /** The last tick that has read no session. */
+  #restedAt = Number.NEGATIVE_INFINITY;
   /** When `keepAlive` has last read the clock, and after how many calls it does so again. */
   #checkedAt = 0;
   #callsUntilCheck = 0;
@@ -101,6 +108,11 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
 
   #wake(): void {
     const now = this.#clock.now();
+    if (this.#mayRest(now)) {
+      this.#restedAt = now;
+      return this.#sleep(now);
+    }
+    this.#endRest();
     const wasPaused = this.#creditIfPaused(now - this.#dueAt);
     if (now >= this.#beatAt) this.#beat(now, wasPaused);
     // Heartbeats to hundreds of peers take time, so measure the next step's delay from here.
@@ -124,10 +136,29 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     this.#beatAt += this.#intervalMs * Math.ceil((now - this.#beatAt + 1) / this.#intervalMs);
   }
 
+  #mayRest(now: number): boolean {
+    if (this.parts.sessions.activity.isStirred || now >= this.#beatAt) return false;
+    // The margin keeps rounding from hiding a deadline that falls on this tick.
+    return now + MIN_SWEEP_MS < this.#restUntil && !isPause(now - this.#dueAt, this.#intervalMs);
+  }
+
+  #endRest(): void {
+    this.#restUntil = Number.NEGATIVE_INFINITY;
+    for (const session of this.parts.sessions.all) session.wasIdleAt(this.#restedAt);
+  }
+
+  /** Whether all sessions are healthy. If so, a rest begins, until one could become suspect. */
   #isQuiet(now: number): boolean {
-    return this.parts.sessions.all.every(
-      (session) => !session.isOpen || this.#isHealthy(session, now),
-    );
+    const { config, sessions } = this.parts;
+    let oldestAt = now;
+    for (const session of sessions.all) {
+      if (!session.isOpen) continue;
+      if (!this.#isHealthy(session, now)) return false;
+      oldestAt = Math.min(oldestAt, session.liveness.lastReceivedAt);
+    }
+    sessions.activity.isStirred = false;
+    this.#restUntil = oldestAt + suspectAfterMs(this.#intervalMs, config.silenceLimitMs);
+    return true;
   }
 
   #isHealthy(session: Session, now: number): boolean {
@@ -181,14 +212,16 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
 
   /** Runs the periodic work of the other parts. */
   #maintain(now: number): void {
-    const { damper, dialAddresses, exchange, guestLinks, renewals, rotation, seeds } = this.parts;
+    const { damper, dialAddresses, exchange, guestLinks, seeds } = this.parts;
+    const { renewals, revocations, rotation } = this.parts;
     seeds.sweep();
     this.parts.fastRedials.sweep(now);
     this.parts.newcomer.sweep(now);
     guestLinks?.sweep(now);
-    rotation.sweep(now);
-    this.parts.revocations.sweep(now);
-    renewals.sweep(now);
+    if (now !== this.#restedAt) {
+      const dueAt = Math.min(rotation.sweep(now), revocations.sweep(now), renewals.sweep(now));
+      this.#restUntil = Math.min(this.#restUntil, dueAt);
+    }
     dialAddresses.spread(now);
     exchange.sweep(now);
     damper.sweep(now);

@@ -78,6 +78,22 @@ describe('flap damping', () => {
     expect(told).toEqual(['up']);
   });
 
+  it('forgets each goodbye a minute after it, so that a later start counts as a flap', () => {
+    const { all, told, clock, flap } = damper();
+    const upAfter = (ms: number) => {
+      all.down(B, 'graceful_shutdown');
+      for (let second = 0; second < ms / 1_000; second += 1) {
+        clock.advance(1_000);
+        all.sweep(clock.now());
+      }
+      for (let count = 0; count < 5; count += 1) all.down(B, 'connection_closed');
+      flap(0);
+      all.up(B);
+      return told[0];
+    };
+    expect([upAfter(59_000), upAfter(60_000)]).toEqual(['up', 'held 1000']);
+  });
+
   it('leaves no timer behind after `stop`', () => {
     const { all, clock, flap } = damper();
     flap(3);

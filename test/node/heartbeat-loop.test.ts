@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ClusterEvent } from '../../src/inspect/events.ts';
 import { HeartbeatLoop, type HeartbeatParts } from '../../src/node/heartbeat-loop.ts';
 import type { Session } from '../../src/node/session/session.ts';
+import { SessionTable } from '../../src/node/session/session-table.ts';
 import type { Clock } from '../../src/ports.ts';
 import { givenParts } from './given-parts.ts';
 import { A, B, sessionPair } from './session-pair.ts';
@@ -20,6 +21,7 @@ function loop(phase = 0) {
   const lags: number[] = [];
   const scores: number[] = [];
   const sweeps: number[] = [];
+  const newcomerSweeps: number[] = [];
   const zero = pair.clock.now();
   Object.assign(pair.a.clock, { machineStartedAt: zero });
   const spend = takingTime(pair.a.clock);
@@ -29,16 +31,14 @@ function loop(phase = 0) {
   const end = (what: string) => (about: Session) => {
     note(what, about);
     about.cut();
+    sessions.remove(about);
   };
   const nothing = () => {};
-  const sessions = {
-    get all() {
-      return session.isOpen ? [session] : [];
-    },
-    get ofNodes() {
-      return this.all;
-    },
-  };
+  const sessions = new SessionTable();
+  sessions.add(session);
+  const never = () => Number.POSITIVE_INFINITY;
+  /** The times of the sweeps of renewals, and of the next renewal. */
+  const renewal = { sweeps: [] as number[], dueMs: never() };
   const all = new HeartbeatLoop(
     givenParts<HeartbeatParts>({
       clock: pair.a.clock,
@@ -63,11 +63,18 @@ function loop(phase = 0) {
       sessionLifecycle: { lose: end('silent'), cut: end('stalled') },
       members: { initiates: () => false },
       pings: { send: () => true },
-      renewals: { begin: nothing, sweep: nothing },
+      renewals: {
+        begin: nothing,
+        sweep: (now) => {
+          renewal.sweeps.push(now - zero);
+          return zero + renewal.dueMs;
+        },
+      },
+      newcomer: { sweep: (now) => newcomerSweeps.push(now - zero) },
       seeds: { sweep: nothing },
       fastRedials: { sweep: nothing },
-      revocations: { sweep: nothing },
-      rotation: { sweep: nothing },
+      revocations: { sweep: never },
+      rotation: { sweep: never },
       dialAddresses: { spread: nothing },
       damper: { sweep: nothing },
     }),
@@ -77,7 +84,22 @@ function loop(phase = 0) {
     pair.b.session.send({ type: 'ping', nonce: 1 });
     pair.clock.advance(1);
   };
-  return { ...pair, all, session, seen, beats, ages, lags, scores, sweeps, hear, spend };
+  return {
+    ...pair,
+    all,
+    session,
+    seen,
+    beats,
+    ages,
+    lags,
+    scores,
+    sweeps,
+    hear,
+    spend,
+    renewal,
+    sessions,
+    newcomerSweeps,
+  };
 }
 
 /** Makes each heartbeat and the next check take time, as the work of a real node does. */
@@ -355,5 +377,60 @@ describe('the heartbeat loop', () => {
     clock.advance(10_000);
     expect([beats.length, sweeps.length]).toEqual(before);
     expect(a.clock.pending).toBe(0);
+  });
+});
+
+describe('between two heartbeats', () => {
+  it('no tick reads a healthy session, but each tick counts the time of a new node', () => {
+    const { clock, session, renewal, newcomerSweeps } = loop();
+    clock.advance(50);
+    const reads = [vi.spyOn(session, 'isOpen', 'get'), vi.spyOn(session, 'wasIdleAt')];
+    clock.advance(900);
+    expect(reads.map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
+    expect(renewal.sweeps).toEqual([0]);
+    expect(newcomerSweeps).toEqual([0, 100, 200, 300, 400, 500, 600, 700, 800, 900]);
+  });
+
+  it('the tick at which a renewal is due sweeps the renewals', () => {
+    const { clock, renewal } = loop();
+    renewal.dueMs = 700;
+    clock.advance(750);
+    expect(renewal.sweeps).toEqual([0, 700]);
+  });
+
+  it('the tick after a new session reads it', () => {
+    const { clock, renewal, sessions, session } = loop();
+    sessions.remove(session);
+    clock.advance(350);
+    sessions.add(session);
+    clock.advance(600);
+    expect(renewal.sweeps).toEqual([0, 400]);
+  });
+
+  it('a peer that reports a missed heartbeat is suspect at the next tick', () => {
+    const { clock, session, seen } = loop();
+    clock.advance(350);
+    session.beatReceived(clock.now(), 1_200);
+    clock.advance(51);
+    expect(seen).toEqual([
+      ['suspect', 400],
+      ['doubtful', 400],
+    ]);
+  });
+
+  it('a link that stalls is cut one timeout after the last tick at which it was idle', () => {
+    const { clock, network, a, session, seen } = loop();
+    clock.advance(550);
+    // A stalled link in which not even the first bytes of the next write move.
+    network.cutOneWay(A, B);
+    vi.spyOn(a.link, 'flushedBytes', 'get').mockReturnValue(0);
+    vi.spyOn(a.link, 'queuedBytes', 'get').mockReturnValue(10);
+    session.sendNow({ type: 'ping', nonce: 1 });
+    let elapsedMs = 550;
+    for (; elapsedMs < 5_000 && session.isOpen; elapsedMs += 50) {
+      session.liveness.record(clock.now());
+      clock.advance(50);
+    }
+    expect([seen.map(([what]) => what), elapsedMs]).toEqual([['stalled'], 3_500]);
   });
 });

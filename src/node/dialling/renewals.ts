@@ -34,11 +34,24 @@ export class Renewals extends Part<Parts> {
     { readonly since: number; tryAt: number; tries: number }
   >();
 
-  sweep(now: number): void {
+  /** Begins the renewals that are due. Returns when to sweep again. */
+  sweep(now: number): number {
+    let dueAt = Number.POSITIVE_INFINITY;
     for (const session of this.parts.sessions.ofNodes) {
-      if (session.reliesOnTls) this.#renewKeysIfDue(session, now);
+      if (!session.reliesOnTls) continue;
+      this.#renewKeysIfDue(session, now);
+      dueAt = Math.min(dueAt, this.#watchKeysFrom(session));
     }
-    this.#moveToTcp(now);
+    return Math.min(dueAt, this.#moveToTcp(now));
+  }
+
+  /**
+   * From when each tick must check the keys of a link. Each heartbeat brings a sweep too, and no
+   * link carries half of `bytesPerTlsLink` between two heartbeats.
+   */
+  #watchKeysFrom({ movedBytes, openedAt }: Session): number {
+    if (movedBytes >= FIXED.bytesPerTlsLink / 2) return openedAt;
+    return openedAt + this.parts.config.limits.rekeyIntervalMs;
   }
 
   /**
@@ -72,18 +85,25 @@ export class Renewals extends Part<Parts> {
     this.begin(session);
   }
 
-  /** Moves sessions from the store to TCP, so that a short network fault has no lasting cost. */
-  #moveToTcp(now: number): void {
+  /**
+   * Moves sessions from the store to TCP, so that a short network fault has no lasting cost.
+   * Returns when to check again.
+   */
+  #moveToTcp(now: number): number {
     const { config, dialAddresses, sessions } = this.parts;
-    if (config.links !== 'auto') return;
+    let nextAt = Number.POSITIVE_INFINITY;
+    if (config.links !== 'auto') return nextAt;
     const { minTcpRetryMs, maxTcpRetryMs } = STORE_LINKS;
     for (const session of sessions.ofNodes) {
       if (!isStoreAddress(session.address)) continue;
       const firstAt = session.openedAt + minTcpRetryMs + this.waitMs(session, minTcpRetryMs / 2);
-      if (now < (this.#tcpDueAt.get(session) ?? firstAt)) continue;
+      const dueAt = this.#tcpDueAt.get(session) ?? firstAt;
+      nextAt = Math.min(nextAt, dueAt);
+      if (now < dueAt) continue;
       this.#tcpDueAt.set(session, now + Math.min(maxTcpRetryMs, now - session.openedAt));
       this.begin(session, dialAddresses.overTcp(session.peerId));
     }
+    return nextAt;
   }
 
   begin(session: Session, addresses = this.parts.dialAddresses.of(session.peerId)): void {

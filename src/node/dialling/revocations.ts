@@ -27,6 +27,7 @@ export class Revocations extends Part<Parts> {
   replace(anchors: TrustAnchors, isOwnNew: boolean): void {
     this.#anchors = anchors;
     const { renewals, sessions } = this.parts;
+    sessions.activity.isStirred = true;
     for (const session of sessions.ofNodes) {
       if (isOwnNew) this.#outdated.add(session);
       if (this.#outdated.has(session)) renewals.begin(session);
@@ -34,9 +35,13 @@ export class Revocations extends Part<Parts> {
     this.sweep(this.parts.clock.now());
   }
 
-  /** Also finds a session whose handshake was under way when the anchors were replaced. */
-  sweep(now: number): void {
-    if (this.#anchors === null) return;
+  /**
+   * Also finds a session whose handshake was under way when the anchors were replaced. Returns when
+   * to sweep again.
+   */
+  sweep(now: number): number {
+    let dueAt = Number.POSITIVE_INFINITY;
+    if (this.#anchors === null) return dueAt;
     const { config, renewals, sessionLifecycle, sessions } = this.parts;
     const graceMs = Math.min(FIXED.certificateGraceMs, config.limits.secretGraceMs);
     for (const session of sessions.all) {
@@ -44,10 +49,12 @@ export class Revocations extends Part<Parts> {
         this.#closeAt.delete(session);
         continue;
       }
+      dueAt = now;
       const closeAt = this.#closeAt.get(session) ?? now + graceMs;
       this.#closeAt.set(session, closeAt);
       if (now >= closeAt) sessionLifecycle.retire(session, 'certificate_retired');
       else if (!session.isGuest) renewals.begin(session);
     }
+    return dueAt;
   }
 }

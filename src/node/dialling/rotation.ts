@@ -50,10 +50,11 @@ export class Rotation extends Part<RotationParts> {
 
   /** Replaces the accepted secrets. All renewals are planned anew. */
   replace(accepted: readonly Uint8Array[]): void {
-    const { clock, secrets } = this.parts;
+    const { clock, secrets, sessions } = this.parts;
     secrets.replace(accepted);
     this.#changedAt = clock.now();
     this.#plans = new WeakMap();
+    sessions.activity.isStirred = true;
     this.sweep(clock.now());
   }
 
@@ -61,15 +62,18 @@ export class Rotation extends Part<RotationParts> {
     return this.parts.secrets.use(this.parts.sessions);
   }
 
-  /** Renews and closes the sessions whose time has come. */
-  sweep(now: number): void {
+  /** Renews and closes the sessions whose time has come. Returns when to sweep again. */
+  sweep(now: number): number {
     const { secrets, sessionLifecycle, sessions } = this.parts;
+    let dueAt = Number.POSITIVE_INFINITY;
     for (const session of sessions.all) {
       if (secrets.isPreferred(session.secretId)) continue;
+      dueAt = now;
       if (now >= this.#closingTime(session, now)) {
         sessionLifecycle.retire(session, 'secret_retired');
       } else this.#renewIfDue(session, now);
     }
+    return dueAt;
   }
 
   /** When to close a session with a retired secret, even one retired during its handshake. */

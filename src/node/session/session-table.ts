@@ -1,8 +1,10 @@
 import type { NodeId } from '../../membership/node-id.ts';
+import type { Activity } from './channel.ts';
 import type { Session } from './session.ts';
 
 /** The published sessions, at most one per peer, by the id of the peer or by their number. */
 export class SessionTable {
+  readonly activity: Activity = { isStirred: false };
   readonly #byPeer = new Map<NodeId, Session>();
   readonly #byNumber = new Map<number, Session>();
   #all: readonly Session[] | null = null;
@@ -48,6 +50,8 @@ export class SessionTable {
   }
 
   add(session: Session): void {
+    session.activity = this.activity;
+    this.activity.isStirred = true;
     this.#byPeer.set(session.peerId, session);
     this.#forgetLists();
     this.#byNumber.set(session.number, session);

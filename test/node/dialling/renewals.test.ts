@@ -1,7 +1,10 @@
 import { expect, test, vi } from 'vitest';
+import { STORE_LINKS } from '../../../src/limits.ts';
+import { formatAddress, storeAddressOf } from '../../../src/membership/address.ts';
 import { Renewals } from '../../../src/node/dialling/renewals.ts';
 
 const MINUTE_MS = 60_000;
+const STORE_ADDRESS = formatAddress(storeAddressOf('00'.repeat(16)));
 
 /** The minutes of four hours in which a node tries to renew a link, if no attempt succeeds. */
 function attempts(changes: object, warn = () => {}): number[] {
@@ -47,4 +50,19 @@ test('the node with the larger id renews a TLS link only if its peer has not don
 
 test('a link that changes its own keys is not renewed', () => {
   expect(attempts({ reliesOnTls: false })).toEqual([]);
+});
+
+test.for([
+  ['no link needs a renewal', {}, Number.POSITIVE_INFINITY],
+  ['a TLS link has young keys', { reliesOnTls: true }, 3_600_100],
+  ['a TLS link has carried 32 GiB', { reliesOnTls: true, movedBytes: 2 ** 35 }, 100],
+  ['a link leads through the store', { address: STORE_ADDRESS }, 100 + STORE_LINKS.minTcpRetryMs],
+] as const)('a sweep returns the time of the next one if %s', ([, changes, expected]) => {
+  const session = { address: '10.0.0.2:4369', openedAt: 100, movedBytes: 0, ...changes };
+  const renewals = new Renewals({
+    config: { links: 'auto', limits: { rekeyIntervalMs: 60 * MINUTE_MS } },
+    members: { initiates: () => true },
+    sessions: { ofNodes: [session] },
+  } as never);
+  expect(renewals.sweep(200)).toBe(expected);
 });

@@ -79,17 +79,17 @@ describe('flap damping', () => {
   });
 
   it('forgets each goodbye a minute after it, so that a later start counts as a flap', () => {
-    const { all, told, clock, flap } = damper();
     const upAfter = (ms: number) => {
+      const { all, told, clock } = damper();
+      clock.advance(30_000);
       all.down(B, 'graceful_shutdown');
       for (let second = 0; second < ms / 1_000; second += 1) {
         clock.advance(1_000);
         all.sweep(clock.now());
       }
       for (let count = 0; count < 5; count += 1) all.down(B, 'connection_closed');
-      flap(0);
       all.up(B);
-      return told[0];
+      return told.at(-1);
     };
     expect([upAfter(59_000), upAfter(60_000)]).toEqual(['up', 'held 1000']);
   });

@@ -44,20 +44,28 @@ async function deploy({ kinds = 1, latencyMs = 300, isServed = true }) {
   };
 }
 
-test('a room moves although the successor pauses before it has announced that it serves rooms', async () => {
-  const { sim, stop, kept } = await deploy({ latencyMs: 40 });
-  await stop(async () => {
-    sim.freeze('new');
-    await sim.advance(2_500);
-    sim.thaw('new');
-  });
-  expect(await kept()).toBe(1);
-});
+test.for([2_500, 5_500])(
+  'a room moves although the successor pauses for %i ms before it has announced that it serves rooms',
+  async (pauseMs) => {
+    const { sim, stop, kept } = await deploy({ latencyMs: 40 });
+    await stop(async () => {
+      sim.freeze('new');
+      await sim.advance(pauseMs);
+      sim.thaw('new');
+    });
+    expect(await kept()).toBe(1);
+  },
+);
 
 test('the rooms of twelve kinds move, although a round trip for each kind would outlast the stop', async () => {
   const { stop, kept } = await deploy({ kinds: 12 });
   await stop();
   expect(await kept()).toBe(12);
+});
+
+test('a frozen peer delays the stop by at most 9 s', async () => {
+  const { sim, stop } = await deploy({ isServed: false });
+  expect(await stop(async () => sim.freeze('new'))).toBeLessThanOrEqual(9_000);
 });
 
 test('a peer that serves no rooms delays the stop by less than a second', async () => {

@@ -5,7 +5,6 @@ import { copyOfNested } from '../errors/nested-copy.ts';
 import { isError } from '../errors/short-text.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
-import { temporalParts } from './temporal-parts.ts';
 
 /** The number of values of an error on the wire. */
 export const ERROR_FIELDS = 4;
@@ -103,7 +102,9 @@ function dataIn(value: object): readonly unknown[] | null {
   if (isPlainPrototype(Object.getPrototypeOf(value))) {
     return Object.hasOwn(value, '__proto__') ? null : Object.values(value);
   }
-  if (isBytes(value) || isDate(value) || temporalParts(value)) return [];
+  // Until 2.0.0 is gone: a field with a Temporal value is left out, as that release does. Otherwise
+  // the error of some library would make a record unreadable after a rollback.
+  if (isBytes(value) || isDate(value)) return [];
   if (isMap(value)) return [...value.keys(), ...value.values()];
   if (isSet(value)) return [...value];
   return isError(value) ? [value.cause, ...ownFieldsOf(value).map(([, field]) => field)] : null;

@@ -12,6 +12,7 @@ import {
 } from 'xstate';
 import { describe } from '../../src/api/reports/log.ts';
 import { jsonText } from '../../src/cli/terminal/printer.ts';
+import { storedErrorParts } from '../../src/codec/error-fields.ts';
 import { inspectValue, isEqual } from '../../src/codec/visible.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { nextCronTime, type StepArgs, sequence, step } from '../../src/machine.ts';
@@ -136,7 +137,7 @@ test.each<[string, unknown]>([
     ]),
   );
   const values = () =>
-    sim.settle(Promise.all(all.map(async (one) => (await one.snapshot()).value)));
+    sim.settle(Promise.all(all.map(async (one) => (await one.snapshot())?.value)));
   await sim.advance(55_000);
   expect(await values()).toEqual(['waiting', 'waiting']);
   await sim.advance(10_000);
@@ -252,4 +253,22 @@ test('a runtime without Temporal fails only the call or the entity that has such
   await sim.settle(other.stop());
   const read = entities(cluster, boxKind, { store: sim.store }).get('a').snapshot();
   await expect(sim.settle(read)).rejects.toMatchObject({ reason: 'unreadable' });
+});
+
+test('the Temporal field of an error is not stored, so that a rollback can read the entity and its history', async () => {
+  const { sim, cluster } = await start();
+  const error = Object.assign(new Error('slow down'), { status: 429, resetIn: HOUR });
+  const refuse = step(() => Promise.reject(error), { retries: 0 });
+  const keep = assign({ error: ({ event }) => Object(event).error });
+  const machine = createMachine(
+    { context: { error: null }, invoke: { id: 'call', src: 'refuse', onError: { actions: keep } } },
+    { actors: { refuse } },
+  );
+  const kind = defineKind({ name: 'calls', machine, history: { keepMs: 60_000 } });
+  const calls = entities(cluster, kind, { store: sim.store });
+  const call = await sim.settle(calls.create('a'));
+  await sim.advance(1_000);
+  expect(storedErrorParts(error, null)).toEqual([{ status: 429 }, undefined, ['resetIn']]);
+  const history = inspectValue(await sim.settle(call.history()), { depth: 9 });
+  expect([history.includes('429'), history.includes('Temporal')]).toEqual([true, false]);
 });

@@ -66,8 +66,8 @@ class Explanation {
       this.#nestedLeft -= 1;
       const each = errors[count];
       // Several failed cleanups nest, and each level has the same message.
-      const text = isSuppressed(thrown) && isSuppressed(each) ? this.ofNested(each) : this.of(each);
-      texts.add(text || ownTextOf(each));
+      const isLevel = () => isSuppressed(thrown) && isSuppressed(each);
+      texts.add(safely(() => (isLevel() ? this.ofNested(each) : this.of(each)) || ownTextOf(each)));
     }
     if (count < errors.length) texts.add(`${errors.length - count} more`);
     return [...texts].join(isSuppressed(thrown) ? '; then ' : '; ');

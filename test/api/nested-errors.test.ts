@@ -9,7 +9,7 @@ import { NOTHING_FOREIGN } from '../../src/durable/record/envelope.ts';
 import { eventHash } from '../../src/durable/record/event-hash.ts';
 import { RecordCodec } from '../../src/durable/record/record-codec.ts';
 import { HandlerError } from '../../src/errors/handlers.ts';
-import { explainedText, textOf } from '../../src/errors/short-text.ts';
+import { explainedText, textOf, thrownText } from '../../src/errors/short-text.ts';
 import { sequence } from '../../src/machine.ts';
 import { ErrorRedactor } from '../../src/redaction/error-redactor.ts';
 import { hidden, isSecretName, shown } from '../../src/redaction/redaction.ts';
@@ -165,4 +165,9 @@ test('the hash of an event ignores nested errors, as it does in 2.0.0', () => {
   const bare = Object.assign(new Error('all'), { name: 'AggregateError' });
   const error = new AggregateError([new Error('a')], 'all');
   expect(eventHash({ error }, codec)).toBe(eventHash({ error: bare }, codec));
+});
+
+test('a nested value without a text does not hide the message of its error', () => {
+  const error = new AggregateError([Object.create(null), new Error('refused')], 'all failed');
+  expect(thrownText(error)).toBe('all failed: a value without a message was thrown; refused');
 });

@@ -33,7 +33,11 @@ async function serveAndCall(
   const counter = xstate.createMachine({
     context: { count: 0 },
     invoke: { id: 'run', src: 'run' },
-    on: { add: { actions: [count, reply(({ context }: never) => Object(context).count)] } },
+    on: {
+      add: {
+        actions: [count, reply(({ context }: { context: { count: number } }) => context.count)],
+      },
+    },
   });
   const timed = xstate.fromCallback(() => {
     const run = { from: Date.now(), until: Infinity };
@@ -50,8 +54,12 @@ async function serveAndCall(
   cluster.actors.behaviors.register('tally', counter.provide({ actors: { run: timed } }));
   const singleton = await cluster.actors.singleton('tally', { handOver: true });
   await lots.list();
+  const counterOf = (
+    key: string,
+  ): { ask(event: { type: 'add' }, options: object): Promise<unknown> } =>
+    key === 'singleton' ? singleton : lots.get(key);
   const add = (key: string) =>
-    (key === 'singleton' ? singleton : lots.get(key))
+    counterOf(key)
       .ask({ type: 'add' }, { timeoutMs: 30_000 })
       .then(
         (counted) => tally.counts.push([key, Number(counted)]),

@@ -81,3 +81,18 @@ test('a node that joins waits for the rooms of a stopping node that it has not m
   });
   expect([counts, losses]).toEqual([[2], []]);
 });
+
+test('a node that joins does not wait for an unreached stopping node whose rooms have moved', async () => {
+  const options = { hasRooms, later: ['c'], config: { leaveTimeoutMs: 30_000 } };
+  const { sim, addToRooms } = await countingCluster(options);
+  const { cluster } = sim.node('b');
+  cluster.waitUntil(new Promise(() => {}));
+  void cluster.stop();
+  await sim.advance(500);
+  sim.cut('b', 'c');
+  sim.start('c');
+  await sim.advance(6_000);
+  const since = sim.clock.now();
+  expect(await addToRooms('a')).toEqual([2]);
+  expect(sim.clock.now() - since).toBeLessThan(100);
+});

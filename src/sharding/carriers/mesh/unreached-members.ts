@@ -21,7 +21,7 @@ const POLL_MS = 1_000;
 
 const ANSWER = v.array(v.tuple([v.string(), v.custom<Uint8Array>(ArrayBuffer.isView)]));
 
-export type Member = Pick<Notice, 'services' | 'shards' | 'localShards'> & {
+export type Member = Pick<Notice, 'services' | 'shards' | 'isSending'> & {
   readonly nodeId: string;
 };
 
@@ -52,9 +52,9 @@ export class UnreachedMembers {
     });
   }
 
-  /** Whether a stopping member is unreached. It serves no shard, but may have states of any. */
+  /** Whether an unreached member is stopping. It serves no shard, but still has states of some. */
   get isOneLeaving(): boolean {
-    return this.all.some(isLeaving);
+    return this.all.some(({ isSending }) => isSending);
   }
 
   get #reported(): readonly Member[] {
@@ -124,7 +124,7 @@ export class UnreachedMembers {
         .map(([nodeId, notice]) => ({ ...readNotice(notice), nodeId }));
       this.#answers.set(
         witness,
-        members.filter((member) => member.services.length > 0 || isLeaving(member)),
+        members.filter((member) => member.services.length > 0 || member.isSending),
       );
       return true;
     } catch {
@@ -132,8 +132,4 @@ export class UnreachedMembers {
       return false;
     }
   }
-}
-
-function isLeaving({ localShards }: Member): boolean {
-  return localShards !== undefined;
 }

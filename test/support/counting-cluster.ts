@@ -31,6 +31,7 @@ interface Options {
   readonly seeds?: readonly string[];
   readonly latencyMs?: number;
   readonly minNodes?: number;
+  readonly isCandidate?: (name: string) => boolean;
   readonly hasRooms?: boolean;
   readonly config?: object;
 }
@@ -58,7 +59,8 @@ export async function countingCluster(options: Options = {}) {
       });
       const machine = counter.provide({ actors: { presence: fromCallback(() => {}) } });
       if (hasRooms) handles.set(name, rooms(cluster, { name: 'lots', machine, input: () => ({}) }));
-      cluster.actors.behaviors.register('tally', counter.provide({ actors: { presence } }));
+      if (options.isCandidate?.(name) ?? true)
+        cluster.actors.behaviors.register('tally', counter.provide({ actors: { presence } }));
       cluster.onStatusChange((status) => status === 'running' && offer(name).catch(() => {}));
       cluster.events$.subscribe((event) => {
         if (event.type === 'warning' && event.code === 'CHARTMESH_STATE_LOST')

@@ -32,8 +32,8 @@ export class KeptState {
   readonly #keeper: Keeper;
   #state: SavedState | undefined;
   readonly #sentTo = new Set<NodeId>();
-  /** Whether a node that has received it keeps it too, and so passes it on or reports its loss. */
-  #isCopied = false;
+  /** The nodes that have received it, and then announced that they keep it. */
+  readonly #copiedTo = new Set<NodeId>();
 
   constructor(keeper: Keeper) {
     this.#keeper = keeper;
@@ -76,7 +76,8 @@ export class KeptState {
   review({ holder, candidates, minNodes, mayGainCandidates }: Prospects): void {
     if (!this.#state) return;
     const { name, roster } = this.#keeper;
-    this.#isCopied ||= roster.nodesWith('state', name).some((id) => this.#sentTo.has(id));
+    for (const id of roster.nodesWith('state', name))
+      if (this.#sentTo.has(id)) this.#copiedTo.add(id);
     const mayElect = candidates >= minNodes;
     const limitMs = mayElect ? MOVES.maxHoldMs : MOVES.unclaimedMs;
     if (holder && this.#sentTo.has(holder)) this.#set(undefined);
@@ -92,7 +93,10 @@ export class KeptState {
   }
 
   drop(cause: string): void {
-    const isLoss = this.isPresent && !this.#isCopied;
+    const { name, roster } = this.#keeper;
+    // A candidate that has a copy passes it on, or reports its loss.
+    const isCopied = roster.nodesWith('candidate', name).some((id) => this.#copiedTo.has(id));
+    const isLoss = this.isPresent && !isCopied;
     this.#set(undefined);
     if (isLoss) this.#keeper.lost(cause);
   }
@@ -102,7 +106,7 @@ export class KeptState {
     const wasPresent = this.isPresent;
     this.#state = state;
     this.#sentTo.clear();
-    this.#isCopied = false;
+    this.#copiedTo.clear();
     if (this.isPresent !== wasPresent) roster.set('state', name, this.isPresent);
   }
 }

@@ -97,3 +97,68 @@ test('a restarted seed starts no second singleton while it has met only a node t
   await sim.advance(10_000);
   expect(starts).toEqual(['a', 'b']);
 });
+
+test('an ask with the default timeout reaches the successor of a holder whose address has fallen silent', async () => {
+  const { sim, kill, holder } = await countingCluster();
+  kill('a');
+  await sim.advance(1);
+  sim.cut('a', ['b', 'c']);
+  const singleton = await sim.settle(sim.node('c').cluster.actors.singleton('tally'));
+  await sim.advance(1);
+  expect([await sim.settle(singleton.ask({ type: 'add' })), holder()]).toEqual([1, 'b']);
+});
+
+test('a stopping holder answers its own asks while the only other candidate is suspected', async () => {
+  const { sim, stop, add } = await countingCluster({ names: ['a', 'b'] });
+  const { cluster } = sim.node('a');
+  sim.freeze('b');
+  await sim.advance(8_000);
+  const singleton = await sim.settle(cluster.actors.singleton('tally'));
+  const { promise, resolve } = Promise.withResolvers<void>();
+  cluster.waitUntil(promise);
+  await stop('a', async () => {
+    await sim.advance(1_000);
+    expect(await sim.settle(singleton.ask({ type: 'add' }))).toBe(2);
+    resolve();
+    sim.thaw('b');
+  });
+  expect(await add('b')).toBe(3);
+});
+
+test('a stopping holder reports the loss of its state if the candidate with the copy crashes', async () => {
+  const options = { isCandidate: (name: string) => name !== 'c' };
+  const { sim, stop, kill, losses } = await countingCluster(options);
+  sim.degrade(latency(200), 'b', 'c');
+  await stop('a', async () => {
+    await sim.advance(100);
+    kill('b');
+  });
+  expect(losses).toEqual([expect.stringMatching(/^a: the singleton "tally" has lost its state/)]);
+});
+
+test('a candidate that has the state wins, although it lacks the link to its former holder', async () => {
+  const options = { names: FIVE, isCandidate: (name: string) => name !== 'd' };
+  const { sim, kill, add, losses } = await countingCluster(options);
+  // While e is frozen, b gets a copy of the state of a, but cannot win.
+  sim.freeze('e');
+  void sim.node('a').cluster.stop();
+  await sim.advance(500);
+  sim.cut('a', ['b', 'c']);
+  sim.resetLinks('a', ['b', 'c']);
+  kill('e');
+  await sim.advance(4_000);
+  expect([await add('c'), losses]).toEqual([2, []]);
+});
+
+test('two candidates with copies of the state do not block each other if they lack a link', async () => {
+  const options = { names: ['a', 'b', 'c', 'd'], isCandidate: (name: string) => name !== 'd' };
+  const { sim, stop, add, losses } = await countingCluster(options);
+  sim.cut('b', 'c');
+  sim.resetLinks('b', 'c');
+  await sim.advance(6_000);
+  // c gets its copy first, but its question reaches d only after the claim of b.
+  sim.degrade(latency(50), 'a', 'b');
+  sim.degrade(latency(200), 'c', 'd');
+  expect(await stop('a')).toBeLessThan(2_000);
+  expect([await add('b'), losses]).toEqual([2, []]);
+});

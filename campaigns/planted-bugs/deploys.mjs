@@ -72,7 +72,7 @@ export const DEPLOY_MUTANTS = [
     'MOVES.unclaimedMs',
   ),
   bug(
-    'an election does not wait for a holder whose link was reset',
+    'an election does not wait for a node whose link was reset',
     TWO_SINGLETONS,
     CANDIDACY,
     'absences.isExpected(id)',

@@ -10,13 +10,24 @@ interface Draws {
   float(): number;
 }
 
+type Latency = Required<Pick<PathConditions, 'latencyMs'>>;
+
 export interface Links {
   /** The conditions of all links, for the option `network` of a simulation. */
-  readonly network: PathConditions;
+  readonly network: Latency;
   /** The node whose links are slower than the others, if there is one. */
-  readonly slow: { readonly name: string; readonly conditions: PathConditions } | null;
+  readonly slow: { readonly name: string; readonly conditions: Latency } | null;
   /** The largest one-way latency of any link. */
   readonly longestMs: number;
+}
+
+/**
+ * Two seeds in seven draw their links and further pauses. The others keep the fast links of their
+ * campaign, because its narrowest races and time limits need them. No other choice divides a seed
+ * by seven, so slow links meet all of those choices.
+ */
+export function isSlowSeed(seed: number): boolean {
+  return seed % 7 === 0 || seed % 7 === 4;
 }
 
 /** In one of three draws, one of the named nodes is slow. */

@@ -1,6 +1,8 @@
-// One virtual day of a small cluster, with occasional faults, and a pause at the end of every hour.
+// One virtual day of a small cluster, with occasional faults, and a rest at the end of every hour.
+// Some seeds have slow links, and a short pause of a process after each fault.
 import { setImmediate as turn } from 'node:timers/promises';
 import { createSimulation, seededRandom } from '../../dist/testing/index.js';
+import { drawLinks, drawPauseMs, isSlowSeed, pick, slowDown } from '../slow-links.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -55,16 +57,20 @@ const FAULTS = {
   },
 };
 
-/** Simulates `hours`, and returns the measurements of all pauses. */
+/** Simulates `hours`, and returns the measurements of all rests. */
 export async function liveThrough(seed, hours) {
   const random = seededRandom(seed).fork('endurance');
   const size = MIN_NODES + Math.floor(random.float() * (MAX_NODES - MIN_NODES + 1));
+  const slowness = seededRandom(seed).fork('links');
+  const names = Array.from({ length: size }, (_, index) => `n${index + 1}`);
+  const links = isSlowSeed(seed) ? drawLinks(slowness, names) : null;
   const sim = createSimulation({
     seed,
     nodes: size,
-    network: { latencyMs: { min: 0.1, max: 5 } },
+    network: links?.network ?? { latencyMs: { min: 0.1, max: 5 } },
     maxTraceLines: 50,
   });
+  if (links) slowDown(sim, links);
   const faults = {};
   sim.start();
   const rests = [];
@@ -75,6 +81,10 @@ export async function liveThrough(seed, hours) {
       if (sim.clock.now() + waitMs > restAt - MAX_FAULT_MS) break;
       sim.run(waitMs);
       disturb(sim, random, faults);
+      if (links === null) continue;
+      // The end of a fault may have restored the network.
+      slowDown(sim, links);
+      pause(sim, pick(slowness, names), drawPauseMs(slowness), faults);
     }
     sim.run(hour * HOUR_MS - sim.clock.now());
     // Promises keep the memory of ended processes until they settle.
@@ -93,6 +103,14 @@ function disturb(sim, random, faults) {
   const repair = FAULTS[kind](sim, victims, forMs);
   sim.run(forMs);
   repair();
+}
+
+/** Pauses a process while the cluster recovers from a fault. */
+function pause(sim, name, forMs, faults) {
+  faults.pause = (faults.pause ?? 0) + 1;
+  sim.freeze(name);
+  sim.run(forMs);
+  sim.thaw(name);
 }
 
 function rest(sim, hour) {

@@ -1,5 +1,6 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged
 // here.
+import { drawLinks, isSlowSeed, slowDown } from '../slow-links.ts';
 import {
   callComposition,
   FIRST_PARTS,
@@ -70,11 +71,14 @@ const FAULTS = {
       if (isOneWay) sim.resetLinks(node, others);
     };
   },
-  slow({ sim }, { node, others, isOneWay }) {
+  slow({ sim, links }, { node, others, isOneWay }) {
     if (others.length === 0) return undefined;
     const conditions = { bytesPerSecond: 20_000, latencyMs: { min: 100, max: 900 } };
     sim.degrade(conditions, node, others, { oneWay: isOneWay });
-    return () => sim.degrade({}, node, others);
+    return () => {
+      sim.degrade({}, node, others);
+      if (links) slowDown(sim, links);
+    };
   },
   storeCut({ sim }, { node }) {
     sim.store.cut(node);
@@ -345,6 +349,8 @@ class Stage {
   processes = new Map();
   sim;
   diary;
+  /** The latencies of a slow seed, or null. */
+  links;
   /** The `StoreTap`, which exists only if the plan has steps. */
   tap;
   /** The methods of `Process` that serve the kinds of the acts that have begun. */
@@ -354,8 +360,12 @@ class Stage {
     const ownStore = chartmesh.memoryStore();
     const storeOf = ({ hasOwnStore }) => (hasOwnStore ? ownStore : this.sim.store);
     this.diary = new Diary(() => this.sim.clock.now());
+    // Release 0.1.0-b has no `defineKind`. The seeds that find its known bugs need fast links.
+    const isSlow = isSlowSeed(seed) && chartmesh.defineKind !== undefined;
+    this.links = isSlow ? drawLinks(chartmesh.seededRandom(seed).fork('links'), nodes) : null;
     this.sim = chartmesh.createSimulation({
       seed,
+      ...(this.links && { network: this.links.network }),
       nodes: nodes.map((name) => ({ name, seeds: nodes.filter((other) => other !== name) })),
       // The default suits a few calls at a time, and a burst has more events in one moment.
       maxEventsPerMoment: 1_000_000,
@@ -373,6 +383,7 @@ class Stage {
         for (const serve of this.#acts) process[serve]();
       },
     });
+    if (this.links) slowDown(this.sim, this.links);
     if (designs.some(({ hasSteps }) => hasSteps)) {
       const processOf = (node) => this.processes.get(node).name;
       this.tap = new StoreTap(chartmesh, this.sim.store, this.diary, processOf);

@@ -44,12 +44,19 @@ const note = (textOf: (facts: Facts) => string) =>
 const machineOf = (config: object, parts: object = {}): AnyStateMachine =>
   createMachine(config, parts);
 
-function logicsOf(roundMs: number, isPortable: boolean): Record<string, AnyActorLogic> {
+function logicsOf(
+  roundMs: number,
+  isPortable: boolean,
+  isSlow: boolean,
+): Record<string, AnyActorLogic> {
+  // Each move adds the latency to all pending delays (docs/cluster/rooms.md). So on slow links, the
+  // delays of a player keep their order only if the oldest is the last one of its round.
+  const outMs = 3 * roundMs + (isSlow ? 900 : 100);
   const player = machineOf({
     id: 'player',
     context: { pings: 0 },
     initial: 'playing',
-    states: { playing: { after: { [3 * roundMs + 100]: 'out' } }, out: { type: 'final' } },
+    states: { playing: { after: { [outMs]: 'out' } }, out: { type: 'final' } },
     on: {
       ping: {
         actions: [
@@ -92,12 +99,13 @@ export function generatedFamily(
   seed: number,
   roundMs: number,
   isPortable = false,
+  isSlow = false,
 ): AnyStateMachine {
   const random = seededRandom(seed);
   const chance = (share: number) => random.float() < share;
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.float() * items.length)] as T;
   const newly = (share: number) => !isPortable && chance(share);
-  const actors = logicsOf(roundMs, isPortable);
+  const actors = logicsOf(roundMs, isPortable, isSlow);
   const names = [...Object.keys(actors), 'player', 'player', 'team'];
   const hasState = (name: string) => name === 'player' || name === 'reducer';
   const ended = note(({ event }) => `ended ${event.output ?? event.error?.message}`);

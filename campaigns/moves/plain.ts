@@ -12,8 +12,13 @@ import { persisted } from '../../src/xstate/snapshots.ts';
 import { generatedFamily } from './family.ts';
 
 /** Odd seeds vary the children of a machine, and even seeds its states. */
-export function machineOf(seed: number, roundMs: number, isPortable = false): AnyStateMachine {
-  return seed % 2 === 1 ? generatedFamily(seed, roundMs, isPortable) : generatedChart(seed);
+export function machineOf(
+  seed: number,
+  roundMs: number,
+  isPortable = false,
+  isSlow = false,
+): AnyStateMachine {
+  return seed % 2 === 1 ? generatedFamily(seed, roundMs, isPortable, isSlow) : generatedChart(seed);
 }
 
 /** Picks an event that the state takes, by a number from 0 to 1. */

@@ -1,6 +1,8 @@
 // Compares machines as rooms, as entities and in plain XState, with a move after each event.
 // `--charts` takes a folder of JSON configs (see outlines.ts) in place of the generated machines.
-// Each of them runs once, with the first seed.
+// Each of them runs once, with the first seed, on fast links.
+// Fifty machines share a simulation. The first of their seeds decides whether it has slow links and
+// pauses, and draws them. So repeat a difference with the range of seeds that is printed with it.
 //
 //   npm run campaign -- moves [--seeds 1..1000] [--charts FOLDER] [--record]
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -8,6 +10,7 @@ import { basename, join } from 'node:path';
 import { flag, range, readOptions, refusePartialRecord, text } from '../../harness/options.mjs';
 import { report } from '../../harness/report.mjs';
 import { describeRanges, playedRows, rangesOf, seedsIn } from '../seeds.mjs';
+import { isSlowSeed } from '../slow-links.ts';
 import { loadComparison } from './load.mjs';
 
 const BATCH = 50;
@@ -32,9 +35,11 @@ let [differences, comparisons, cutShort] = [0, 0, 0];
 const played = [];
 for (let at = 0; at < subjects.length; at += BATCH) {
   const batch = subjects.slice(at, at + BATCH);
-  const result = await compare(batch);
+  const { seed } = batch[0];
+  const result = await compare(batch, isSlowSeed(seed) && !charts ? seed : undefined);
   played.push(...batch.map(({ seed }) => seed));
-  for (const difference of result.differences) console.error(difference);
+  for (const difference of result.differences)
+    console.error(`seeds ${seed}..${batch.at(-1).seed}: ${difference}`);
   differences += result.differences.length;
   comparisons += result.comparisons;
   cutShort += result.cutShort;

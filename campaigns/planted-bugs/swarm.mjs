@@ -176,4 +176,15 @@ export const SWARM_MUTANTS = [
       ),
     ],
   },
+  {
+    name: 'a new node needs many round trips to serve its rooms',
+    rule: 'say fails as not_served',
+    edits: [
+      edit(
+        'src/sharding/carriers/mesh.ts',
+        'await endpoint.findMembers();',
+        'for (let trip = 0; trip < 16; trip += 1) await endpoint.findMembers();',
+      ),
+    ],
+  },
 ];

@@ -35,7 +35,7 @@
 //   D3   After its own process was paused, a node raises its own health score, and does not declare
 //        a peer dead whose data it has not read yet.
 //   D4   A node asks other nodes whether they still reach a silent peer, and reports a `link.fault`
-//        only if that peer was really alive.
+//        only if that peer was really alive. It must do so if their answers can arrive in time.
 //   D5   Once a peer has refused a node's incarnation as outdated, the node uses a higher one.
 //   D6   A node admits a new run of a peer only after it has declared the previous run dead.
 //   D8   A node closes a link that accepts no more data.
@@ -256,7 +256,8 @@ function tell(ranges, played, sums, failures) {
         'faults for 80 seconds. In one of ten a node fails permanently, and one of ten uses the ' +
         'phi accrual failure detector: these run for ten minutes. Seeds with entities and one in ' +
         'ten of the rest have a secret, with real keys and an intruder; the others exchange ' +
-        'cheap keys. One seed in five also runs a scenario for `waitForNodes`.',
+        'cheap keys. Two seeds in seven draw latencies up to 300 ms, and may have a slow node. One ' +
+        'seed in five also runs a scenario for `waitForNodes`.',
     ],
   });
 }

@@ -29,6 +29,7 @@ export class Faults {
       world.nodes.get(name).isFrozen = isFrozen;
       sim[isFrozen ? 'freeze' : 'thaw'](name);
     };
+    const freeze = () => span(setFrozen(true), setFrozen(false));
     const stopAll = () => Promise.all(world.workers.map((each) => this.#restart(each.name, forMs)));
     await {
       join: () => this.#join(),
@@ -37,7 +38,8 @@ export class Faults {
       deploy: () => this.#record(type, '', () => this.#deploy(Math.max(2_000, forMs))),
       crash: () => this.#inTurn(name, () => kill(true)),
       power: () => this.#inTurn(name, () => kill(false)),
-      freeze: () => this.#inTurn(name, () => span(setFrozen(true), setFrozen(false))),
+      freeze: () => this.#inTurn(name, freeze),
+      stall: () => this.#inTurn(name, freeze),
       outage: () => span(() => sim.store.restart({ downMs: forMs })),
       storeCut: () =>
         span(

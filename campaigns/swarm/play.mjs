@@ -114,6 +114,7 @@ async function playOperations(world) {
   while (!isOver) await poll(world);
   await all;
   world.sim.restore();
+  world.slowDown();
   await poll(world);
 }
 

@@ -19,13 +19,13 @@ import { report } from '../../harness/report.mjs';
 import { describeRanges, playedRows, rangesOf } from '../seeds.mjs';
 import { groupBy, total } from './lists.mjs';
 import { loadPackage } from './package.mjs';
-import { FEATURES, GENTLE, HARSH, PARTS, without } from './plan/features.mjs';
+import { FEATURES, GENTLE, HARSH, PARTS, STALL, without } from './plan/features.mjs';
 import { planFor } from './plan/plan.mjs';
 import { play } from './play.mjs';
 import { playSeeds } from './seeds.mjs';
 import { shrink } from './shrink.mjs';
 
-const FAULTS = [...GENTLE, ...HARSH];
+const FAULTS = [...GENTLE, ...HARSH, STALL];
 /** Parts and bursts determine the rest of a plan, so they cannot be removed from it. */
 const REMOVABLE = [...FEATURES, ...FAULTS].filter((name) => ![...PARTS, 'burst'].includes(name));
 

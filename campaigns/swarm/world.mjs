@@ -1,5 +1,6 @@
 // The simulated cluster of a plan, and the diary that the oracles read. A node here is one process:
 // a restart makes a new one with the same name.
+import { slowDown } from '../slow-links.ts';
 import { serveIndex } from './app/debounced.mjs';
 import { serveKinds } from './app/kinds.mjs';
 import { listen, recordEvent } from './app/listeners.mjs';
@@ -43,7 +44,7 @@ export class World {
   };
 
   constructor(chartmesh, plan, print) {
-    const { storeMs } = plan.options;
+    const { storeMs, slowLinks } = plan.options;
     this.chartmesh = chartmesh;
     this.plan = plan;
     this.log = (line) => print?.(`${(this.now() / 1_000).toFixed(3).padStart(8)} ${line}`);
@@ -51,6 +52,7 @@ export class World {
       seed: plan.seed,
       nodes: ['api', ...plan.workers, 'spare'].map((name) => ({ name })),
       maxTraceLines: 20,
+      ...(slowLinks && { network: slowLinks }),
       ...(storeMs && { store: { latencyMs: { min: storeMs / 5, max: storeMs } } }),
       ports: ({ name }, { clock }) => {
         releaseClearedTimers(clock);
@@ -60,6 +62,7 @@ export class World {
       },
       onStart: (simulated) => this.#launch(simulated),
     });
+    this.slowDown();
     this.sim.store.onCommit(({ values }) => this.diary.feed.push(values));
     countStoreCalls(this, deletionJudge(this));
   }
@@ -76,6 +79,18 @@ export class World {
   /** The workers in which the application's code can run now. */
   get readyWorkers() {
     return this.workers.filter((node) => !node.isFrozen && node.cluster.getStatus() === 'running');
+  }
+
+  /** The largest one-way latency of a plan with slow links, and otherwise 0. */
+  get latencyMs() {
+    const { slowLinks, slowNode } = this.plan.options;
+    return (slowNode?.conditions ?? slowLinks)?.latencyMs.max ?? 0;
+  }
+
+  /** Applies the latency of the slow node, unless `--shrink` has removed that node. */
+  slowDown() {
+    const { slowNode: slow } = this.plan.options;
+    if (this.sim.nodes.some(({ name }) => name === slow?.name)) slowDown(this.sim, { slow });
   }
 
   callerOf({ options }) {

@@ -3,6 +3,7 @@
  * after each episode, since the gap of a later fault would hide a missing one.
  */
 import { createSimulation, type Simulation, seededRandom } from '../../src/testing/index.ts';
+import { drawLinks, drawPauseMs, isSlowSeed, type Links, pick, slowDown } from '../slow-links.ts';
 import { type Ledger, Observer } from './observer.ts';
 import { playScript, SCRIPT, SEED } from './script.ts';
 
@@ -32,6 +33,9 @@ export function play(seed: number): Outcome {
 class Scenario {
   readonly #sim: Simulation;
   readonly #random: { float(): number };
+  /** Draws the links and the short pauses of a slow seed. */
+  readonly #slowness: { float(): number };
+  readonly #links: Links | null;
   readonly #ledger: Ledger = { published: [], observers: new Map(), runs: new Map() };
   readonly #all: Observer[] = [];
   #unknowable = 0;
@@ -39,8 +43,11 @@ class Scenario {
   constructor(seed: number) {
     const { observers } = this.#ledger;
     this.#random = seededRandom(seed).fork('topics');
+    this.#slowness = seededRandom(seed).fork('links');
+    this.#links = isSlowSeed(seed) ? drawLinks(this.#slowness, [...NAMES, SCRIPT]) : null;
     this.#sim = createSimulation({
       seed,
+      ...(this.#links && { network: this.#links.network }),
       nodes: [
         ...NAMES.map((name) => ({ name, seeds: NAMES.filter((other) => other !== name) })),
         { name: SCRIPT, seeds: [SEED] },
@@ -65,7 +72,12 @@ class Scenario {
       for (let left = this.#pick([1, 2, 3, 5, 8]); left > 0; left -= 1) this.#disturb();
       finding = this.#recover();
     }
-    finding ??= playScript(this.#sim, NAMES, (choices) => this.#pick(choices));
+    finding ??= playScript({
+      sim: this.#sim,
+      names: NAMES,
+      pick: (choices) => this.#pick(choices),
+      restore: () => this.#restore(),
+    });
     finding ??= this.#deploy();
     const [delivered, gaps] = [this.#total('delivered'), this.#total('gaps')];
     return { finding, delivered, gaps, unknowable: this.#unknowable };
@@ -83,7 +95,7 @@ class Scenario {
       () => sim.cut(a, b, { oneWay }),
       () => sim.stall(a, b, { oneWay }),
       () => sim.slowReceiver(a, 100_000),
-      () => sim.restore(),
+      () => this.#restore(),
       () => isOn && sim.freeze(a),
       () => isOn && sim.kill(a, { power: oneWay }),
       () => sim.stop(a),
@@ -94,6 +106,7 @@ class Scenario {
         sim.stop(a);
       },
     ])();
+    this.#mayPause(NAMES);
     for (let round = 0; round < 2; round += 1) {
       sim.run(this.#pick(PAUSES_MS));
       const name = this.#pick([a, b]);
@@ -102,17 +115,35 @@ class Scenario {
     }
   }
 
+  /** On slow links, one of the nodes may pause for less than the heartbeat timeout. */
+  #mayPause(names: readonly string[]): void {
+    if (this.#links === null || this.#slowness.float() < 0.5) return;
+    const sim = this.#sim;
+    const name = pick(this.#slowness, names);
+    const { status, isFrozen } = sim.node(name);
+    if (status === 'off' || isFrozen) return;
+    sim.freeze(name);
+    sim.run(drawPauseMs(this.#slowness));
+    sim.thaw(name);
+  }
+
+  /** Ends the faults of the network. The slow node stays slow. */
+  #restore(): void {
+    this.#sim.restore();
+    if (this.#links) slowDown(this.#sim, this.#links);
+  }
+
   /** Ends all faults, and returns the first broken rule. */
   #recover(): string | null {
     const sim = this.#sim;
-    sim.restore();
+    this.#restore();
     sim.thaw();
     sim.run(this.#pick([0, 20_000]) + 1);
     const isSilent = this.#isLossUnreported();
     sim.start(NAMES);
     // Metadata changes while the nodes are in their handshakes.
     for (let step = 0; step < 12; step += 1) {
-      sim.run(1);
+      sim.run(this.#links?.longestMs ?? 1);
       this.#running(this.#pick(NAMES))?.cluster.setMetadata({ value: `${sim.clock.now()}` });
     }
     sim.run(45_000);
@@ -122,11 +153,12 @@ class Scenario {
     return this.#areListsRight() ? null : 'the available nodes or their metadata are wrong';
   }
 
-  /** Stops a publisher on a healthy network. */
+  /** Stops a publisher on a healthy network, on which a node may pause. */
   #deploy(): string | null {
     const before = this.#total('gaps');
     this.#publish('n1', 3, 10);
     this.#sim.stop('n1');
+    this.#mayPause(NAMES);
     this.#sim.run(5_000);
     return this.#total('gaps') === before ? null : 'a graceful stop caused a gap';
   }
@@ -179,6 +211,6 @@ class Scenario {
   }
 
   #pick<T>(choices: readonly T[]): T {
-    return choices[Math.floor(this.#random.float() * choices.length)] as T;
+    return pick(this.#random, choices);
   }
 }

@@ -1,6 +1,7 @@
 // Topics and metadata in simulated clusters, through resets, cuts, stalls, full outboxes, joins,
-// stops, crashes and short-lived publishers. Then each rule gets a planted bug, which the fixed
-// seeds, or those of `--seeds`, have to find. ../planted-bugs/search.mjs says what counts.
+// stops, crashes and short-lived publishers. Some seeds have slow links and pauses. Then each rule
+// gets a planted bug, which the fixed seeds, or those of `--seeds`, have to find.
+// ../planted-bugs/search.mjs says what counts.
 //
 //   npm run campaign -- topics [--seeds 1..500] [--only TEXT] [--rule RULE] [--no-bugs] [--record]
 import { TOPIC_MUTANTS } from '../planted-bugs/topics.mjs';

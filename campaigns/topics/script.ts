@@ -10,10 +10,16 @@ export const SCRIPT = 'script';
 /** The only seed of the script. */
 export const SEED = 'n1';
 
-type Pick = <T>(choices: readonly T[]) => T;
+interface Stage {
+  readonly sim: Simulation;
+  readonly names: readonly string[];
+  pick<T>(choices: readonly T[]): T;
+  /** Ends the faults of the network. */
+  restore(): void;
+}
 
 /** Returns the first broken rule. */
-export function playScript(sim: Simulation, names: readonly string[], pick: Pick): string | null {
+export function playScript({ sim, names, pick, restore }: Stage): string | null {
   const others = names.filter((name) => name !== SEED);
   const trouble = pick([
     'none',
@@ -52,7 +58,7 @@ export function playScript(sim: Simulation, names: readonly string[], pick: Pick
   else sim.stop(SCRIPT);
   // After a silence of two heartbeats, the nodes replace their link, which loses what it holds.
   sim.run(trouble === 'replaced link' ? pick([7_000, 9_000]) : 1_000);
-  sim.restore();
+  restore();
   sim.run(20_000);
   sim.kill(SCRIPT);
   for (const subscription of subscriptions) subscription.unsubscribe();

@@ -12,6 +12,8 @@ test.each([
   ['crowded-kind', 'the console reports the calls that time out under maxAwake'],
   ['deferred-asks', 'the console reports the deferred asks that time out'],
   ['restart-in-a-deploy', 'a restart is refused for a kept output of another version'],
+  ['slow-restart', 'restarted workers need over a second to serve rooms on slow links'],
+  ['slow-metadata', 'a change of metadata travels for up to 300 ms'],
 ])('the plan %s breaks no rule, although %s', async (name) => {
   const args = ['--plan', `${FOLDER}plans/${name}.json`];
   const program = new Program(['--expose-gc', `${FOLDER}run.mjs`, ...args]);

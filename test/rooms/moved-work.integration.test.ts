@@ -52,6 +52,17 @@ test('generated machines behave alike as rooms, as entities and in XState', {
   });
 });
 
+test('generated machines behave alike at a latency of 300 ms, although nodes pause during the moves', {
+  timeout: 120_000,
+}, async () => {
+  const { compare, generated } = await loadComparison();
+  expect(await compare([1, 2, 3, 5].map(generated), 35)).toEqual({
+    differences: [],
+    comparisons: 72,
+    cutShort: 0,
+  });
+});
+
 describe('the children of a room', () => {
   test('that have no id move with the room, and are removed when they finish', async () => {
     let room: AnyActorRef | undefined;

@@ -1,6 +1,7 @@
 /** Invariants that must hold for a node between events. */
 import { DURABLE } from '../../src/limits/durable.ts';
 import { sweepTickMs } from '../../src/membership/liveness.ts';
+import { longestLatencyMs } from './plan.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
 import { node, pair, STORE, wayToStore } from './troubles.ts';
@@ -153,7 +154,7 @@ export class Audit {
       path.some((index) => troubles.touched(node(index), ...recently, 'frozen'));
     // One sweep notices the queue, and another closes the link. The last record travels to the
     // peer, and the heartbeat that reports it travels back.
-    const slackMs = 2 * sweepTickMs(plan.intervalMs) + 2 * plan.latencyMs.max;
+    const slackMs = 2 * sweepTickMs(plan.intervalMs) + 2 * longestLatencyMs(plan, path);
     const excusedMs = this.#excusedMs(peer.index, link, sinceMs);
     return dueMs + excusedMs + (hadOtherFault ? largeSlackMs : slackMs);
   }

@@ -69,7 +69,7 @@ export class CheckedCluster implements Scene {
     this.members = Array.from({ length: plan.nodes }, (_, index) => new Member(index, plan));
     this.sim = this.#simulation();
     this.entities = new Entities(this, this.sim);
-    this.climate = new Climate(this.sim);
+    this.climate = new Climate(this.sim, plan);
     this.executor = new PlanExecutor(this);
     this.users = new Users(this);
     for (const member of this.members) {

@@ -1,16 +1,20 @@
 /** Cuts and degraded network conditions between nodes, at their current addresses. */
 import type { Simulation } from '../../src/testing/simulation/simulation.ts';
+import type { Plan } from './plan.ts';
 import type { Direction, Weather } from './step.ts';
 
 /** Reference-counts cuts, since several may overlap. */
 export class Climate {
   readonly #sim: Simulation;
+  readonly #plan: Plan;
   readonly #cuts = new Map<string, { readonly path: Direction; count: number }>();
   readonly #weather = new Map<string, { readonly path: Direction; readonly weather: Weather }>();
   readonly #slow = new Map<number, number>();
 
-  constructor(sim: Simulation) {
+  constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
+    this.#plan = plan;
+    this.#slowDown();
   }
 
   /** Returns true if the path was intact before. */
@@ -41,7 +45,7 @@ export class Climate {
     if (weather) {
       this.#weather.set(`${path}`, { path, weather });
       this.#sim.network.setConditions(from, to, weather);
-    } else if (this.#weather.delete(`${path}`)) this.#sim.network.setConditions(from, to);
+    } else if (this.#weather.delete(`${path}`)) this.#resetConditions(path);
   }
 
   setSlow(node: number, bytesPerSecond: number | null): void {
@@ -54,6 +58,7 @@ export class Climate {
   moved(): void {
     const { network } = this.#sim;
     network.restore();
+    this.#slowDown();
     for (const { path } of this.#cuts.values()) network.cutOneWay(...this.#addresses(path));
     for (const { path, weather } of this.#weather.values()) {
       network.setConditions(...this.#addresses(path), weather);
@@ -68,6 +73,25 @@ export class Climate {
     this.#weather.clear();
     this.#slow.clear();
     this.#sim.network.restore();
+    this.#slowDown();
+  }
+
+  /** The latency of the plan's slow node is not a fault, so it outlasts all faults. */
+  #slowDown(): void {
+    const { nodes, slowNode } = this.#plan;
+    if (!slowNode) return;
+    for (let other = 0; other < nodes; other += 1) {
+      if (other === slowNode.node) continue;
+      this.#resetConditions([slowNode.node, other]);
+      this.#resetConditions([other, slowNode.node]);
+    }
+  }
+
+  #resetConditions(path: Direction): void {
+    const { slowNode } = this.#plan;
+    const isSlow = slowNode !== undefined && path.includes(slowNode.node);
+    const conditions = isSlow ? { latencyMs: slowNode.latencyMs } : {};
+    this.#sim.network.setConditions(...this.#addresses(path), conditions);
   }
 
   #addresses([from, to]: Direction): readonly [string, string] {

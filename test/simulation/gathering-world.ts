@@ -1,11 +1,12 @@
 /** A simulated cluster whose nodes have `waitForNodes`, and whose only seed is the node n1. */
 import { assign, createMachine } from 'xstate';
+import { drawLinks, drawPauseMs, isSlowSeed, pick, slowDown } from '../../campaigns/slow-links.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { Client, meshTransport, Node } from '../../src/sharding/index.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
 import { createSimulation, type SimulatedNode, type Simulation } from '../../src/testing/index.ts';
-import { whole } from './draw.ts';
+import { chance, whole } from './draw.ts';
 import type { Breach } from './scene.ts';
 
 export const SEED = 'n1';
@@ -36,6 +37,8 @@ export class GatheringWorld {
   readonly warnedAtMs = new Map<string, number[]>();
   /** The first broken rule. */
   breach: Breach | null = null;
+  /** Draws the links and the pauses, if the seed has slow links. */
+  readonly #slowness: SeededRandom | null;
   readonly #dials: string[] = [];
   /** The nodes whose current run has registered its name. */
   readonly #named = new Set<string>();
@@ -47,10 +50,13 @@ export class GatheringWorld {
     this.baseDelayMs = whole(random, 500, 1_000);
     const length = this.waitForNodes + whole(random, 1, 2);
     this.names = Array.from({ length }, (_, index) => `n${index + 1}`);
+    const fast = { latencyMs: { min: 1, max: whole(random, 1, 20) } };
+    this.#slowness = isSlowSeed(seed) ? seededRandom(seed).fork('links') : null;
+    const links = this.#slowness && drawLinks(this.#slowness, this.names);
     this.sim = createSimulation({
       seed,
       nodes: this.names.map((name) => ({ name, seeds: [SEED] })),
-      network: { latencyMs: { min: 1, max: whole(random, 1, 20) } },
+      network: links?.network ?? fast,
       config: {
         waitForNodes: this.waitForNodes,
         reconnectBaseDelayMs: this.baseDelayMs,
@@ -70,6 +76,7 @@ export class GatheringWorld {
         if (hasApplication) this.applications.set(node.name, this.#application(node));
       },
     });
+    if (links) slowDown(this.sim, links);
   }
 
   /** Records a broken rule, unless the condition holds. */
@@ -89,10 +96,24 @@ export class GatheringWorld {
     return this.#dials.filter((host) => host === address).length / others.length;
   }
 
-  /** Stops a node gracefully, and ends its process. */
+  /** Stops a node gracefully, and ends its process. On slow links, another may pause meanwhile. */
   async end(name: string): Promise<void> {
-    await this.sim.settle(this.sim.node(name).cluster.stop());
-    this.sim.kill(name);
+    const { sim } = this;
+    const others = sim.nodes.filter((node) => node.name !== name && node.status === 'running');
+    const pause = this.#pauseOneOf(others);
+    await sim.settle(sim.node(name).cluster.stop());
+    sim.kill(name);
+    if (pause) await sim.settle(pause);
+  }
+
+  #pauseOneOf(nodes: readonly SimulatedNode[]): Promise<void> | null {
+    const random = this.#slowness;
+    if (random === null || nodes.length === 0 || chance(random, 0.5)) return null;
+    const { name } = pick(random, nodes);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.sim.freeze(name);
+    this.sim.clock.setTimeout(resolve, drawPauseMs(random));
+    return promise.then(() => this.sim.thaw(name));
   }
 
   #watch({ name, cluster, clock }: SimulatedNode): void {

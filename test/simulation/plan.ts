@@ -2,6 +2,7 @@
  * Derives from a seed the plan of one simulation run: the configuration of the cluster and all its
  * faults.
  */
+import { drawLinks, isSlowSeed } from '../../campaigns/slow-links.ts';
 import { DURABLE } from '../../src/limits/durable.ts';
 import { LIMITS } from '../../src/limits.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
@@ -23,11 +24,17 @@ import { doubts } from './nemesis-doubts.ts';
 import { burial, hasty, hush, setBack, withoutRevival } from './nemesis-endings.ts';
 import { mostMs, type Rhythm, rhythmOf } from './rhythm.ts';
 import { type ShardsPlan, shardsPlanOf } from './shards-plan.ts';
+import type { Direction } from './step.ts';
 import { ROTATING_TRAFFIC, type TrafficPlan, trafficOf } from './traffic-plan.ts';
 
 export interface PlanOptions {
   /** Default: 3 to 9, drawn from the seed. */
   readonly nodes?: number | undefined;
+}
+
+interface Latency {
+  readonly min: number;
+  readonly max: number;
 }
 
 export interface Plan {
@@ -43,7 +50,9 @@ export interface Plan {
   readonly silenceLimitMs: number;
   /** The settings of phi accrual. If null, only the fixed heartbeat timeout applies. */
   readonly rhythm: Rhythm | null;
-  readonly latencyMs: { readonly min: number; readonly max: number };
+  readonly latencyMs: Latency;
+  /** A node whose links have another latency during the whole run. */
+  readonly slowNode?: { readonly node: number; readonly latencyMs: Latency };
   readonly reconnectBaseDelayMs: number;
   readonly reconnectMaxDelayMs: number;
   readonly flapDamping: boolean;
@@ -159,6 +168,8 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
     traffic: isRotating(seed) ? ROTATING_TRAFFIC : trafficOf(random.fork('traffic'), isFast),
     shards: shardsPlanOf(random.fork('shards'), seed, isFast),
     entities: isServing ? entitiesPlanOf(random.fork('entities')) : null,
+    // Ten heartbeats a second have a timeout that is shorter than a slow round trip.
+    ...(isSlowSeed(seed) && !isFast && linksOf(seed, nodes)),
   };
   const longMs = isServing ? SERVING_VIRTUAL_MS : VIRTUAL_MS;
   const endMs = isFast ? FAST_VIRTUAL_MS * Math.max(1, nodes / MOST_DRAWN) : longMs;
@@ -185,6 +196,17 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   }
   const isOver = (steps: Fault) => steps.every(({ atMs }) => atMs < calmMs);
   return withSeeds({ ...shape, calmMs, faults: all.filter(isOver) });
+}
+
+function linksOf(seed: number, nodes: number): Pick<Plan, 'latencyMs' | 'slowNode'> {
+  const names = Array.from({ length: nodes }, (_, node) => `${node}`);
+  const { network, slow } = drawLinks(seededRandom(seed).fork('links'), names);
+  return { ...network, ...(slow && { slowNode: { node: Number(slow.name), ...slow.conditions } }) };
+}
+
+/** The largest one-way latency between the two nodes, unless a fault changes it. */
+export function longestLatencyMs({ latencyMs, slowNode }: Plan, path: Direction): number {
+  return (slowNode && path.includes(slowNode.node) ? slowNode.latencyMs : latencyMs).max;
 }
 
 /**

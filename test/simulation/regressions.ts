@@ -45,4 +45,5 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   { seed: 1021, what: 'of two renewals the first was heard last, and taken for the later one' },
   { seed: 1505, what: 'the rule E6 did not let an isolated node end its own old lease' },
+  { seed: 431, what: 'the rule D4 expected an answer of a witness that was too far away' },
 ];

@@ -1,5 +1,7 @@
 /** Checks that a node declares a peer dead only when it may, and always when it must. */
+import { inquiryMs, sweepTickMs } from '../../src/membership/liveness.ts';
 import type { NodeDownReason } from '../../src/membership/node-info.ts';
+import { longestLatencyMs } from './plan.ts';
 import { leastMs, mostMs } from './rhythm.ts';
 import { areTroubled, type Scene } from './scene.ts';
 import { node, pair } from './troubles.ts';
@@ -88,7 +90,8 @@ export class Verdicts {
     const whom = pair(own, other);
     const cutAtMs = troubles.since(whom, `cut ${own}>${other}`);
     if (cutAtMs === null || !word.isUp || word.isSuspect) return false;
-    const dueMs = cutAtMs + 2.2 * plan.intervalMs + 2 * plan.latencyMs.max + TICK_MS + 100;
+    const roundTripMs = 2 * longestLatencyMs(plan, [own, other]);
+    const dueMs = cutAtMs + 2.2 * plan.intervalMs + roundTripMs + TICK_MS + 100;
     if (now < dueMs) return false;
     const sinceMs = cutAtMs - 2 * plan.intervalMs;
     const isSimple =
@@ -156,7 +159,8 @@ export class Verdicts {
     const { link } = word;
     if (!link || !there || there.local.port !== link.remote.port) return false;
     const { wroteAtMs } = there;
-    const isNews = wroteAtMs > link.heardAtMs && wroteAtMs + 2 * plan.latencyMs.max + 5 < now();
+    const roundTripMs = 2 * longestLatencyMs(plan, [own, other]);
+    const isNews = wroteAtMs > link.heardAtMs && wroteAtMs + roundTripMs + 5 < now();
     // Data that is still queued in the sender cannot have arrived, for example while the sender is
     // frozen.
     const hasLeft = there.queuedBytes === 0;
@@ -182,7 +186,8 @@ export class Verdicts {
   }
 
   /** Whether only this link is broken, while both nodes and their other links are healthy. */
-  #mustBeVouchedFor(watch: Watch, { index }: Word): boolean {
+  #mustBeVouchedFor(watch: Watch, silent: Word): boolean {
+    const { index } = silent;
     const { plan, troubles } = this.#scene;
     const now = this.#scene.now();
     const own = watch.member.index;
@@ -191,8 +196,14 @@ export class Verdicts {
     if (troubles.touched(node(index), sinceMs, now)) return false;
     if (troubles.touched(pair(own, index), sinceMs, now, 'cut')) return false;
     const others = watch.up().filter((other) => other.index !== index);
+    // The question, the ping and both answers must fit into the last third of the timeout
+    // (docs/reference/cluster.md, "Broken links").
+    const leftMs = inquiryMs(this.#limitMs(watch, silent, leastMs)) - sweepTickMs(plan.intervalMs);
+    const answersInTime = ({ index: witness }: Word) =>
+      2 * (longestLatencyMs(plan, [own, witness]) + longestLatencyMs(plan, [witness, index])) <
+      leftMs;
     return (
-      others.length > 0 &&
+      others.some(answersInTime) &&
       others.every((other) => {
         const there = this.#scene.watchOf(other.index);
         const word = there?.up().find((heard) => heard.index === index);

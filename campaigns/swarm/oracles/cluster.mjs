@@ -33,17 +33,19 @@ export function judgeTopics(world) {
 export function judgeAvailability(world) {
   const now = world.now();
   if (!world.api.available || isHarsh(world, now, now)) return;
+  // A change has to travel to the observer.
+  const spreadMs = SPREAD_MS + world.latencyMs;
   const settled = [...world.nodes.values()].filter(({ startedAt }) => startedAt + JOIN_MS < now);
   for (const observer of settled.filter(isAlive)) {
     for (const node of settled.filter((each) => each !== observer)) {
       const listed = observer.available.find(({ name }) => name === node.name);
       const find = (rule) => world.find(rule, `${node.name} at ${observer.name} at ${timeOf(now)}`);
-      if (listed && node.leftAt + SPREAD_MS < now) find('a leaving node is available');
+      if (listed && node.leftAt + spreadMs < now) find('a leaving node is available');
       if (!listed && isAlive(node)) find('a healthy node is unavailable');
       if (
         listed &&
         listed.metadata?.label !== node.label &&
-        (node.labelledAt ?? 0) + SPREAD_MS < now
+        (node.labelledAt ?? 0) + spreadMs < now
       )
         find('metadata is stale');
     }

@@ -1,11 +1,17 @@
 // The circumstances in which the manual guarantees less: injected faults, and operations of users
 // on a job.
-import { HARSH } from '../plan/features.mjs';
+import { HARSH, STALL } from '../plan/features.mjs';
 import { partsOf, rootOf } from '../plan/jobs.mjs';
 
 /** A fault can have effects this long after its end. */
 const RECOVERY_MS = 30_000;
 const STARTUP_MS = 1_000;
+/**
+ * The trips over a link until a new worker serves: eight for the handshake, two to find the
+ * members, one for its announcement, and one to spare. Until then a call may fail as `not_served`
+ * (docs/reference/entity-errors.md).
+ */
+const STARTUP_TRIPS = 12;
 const LEAVE_TIMEOUT_MS = 7_000;
 
 /** The commands that may abort a call, or discard its result. */
@@ -22,7 +28,7 @@ export function faultsIn({ diary }, from, to, afterMs = RECOVERY_MS) {
 }
 
 export function isHarsh(world, from = 0, to = Infinity) {
-  return faultsIn(world, from, to).some(({ type }) => HARSH.includes(type));
+  return faultsIn(world, from, to).some(({ type }) => type === STALL || HARSH.includes(type));
 }
 
 /** Whether a shard may be waiting to move, which can take as long as its longest call. */
@@ -31,11 +37,12 @@ export function mayBeMoving(world, from, to) {
 }
 
 /** Whether at some moment of this period no worker of the newest release was ready. */
-export function lacksWorker({ diary }, from, to) {
+export function lacksWorker({ diary, latencyMs }, from, to) {
+  const startupMs = STARTUP_MS + STARTUP_TRIPS * latencyMs;
   const workers = diary.nodes.filter(({ isWorker }) => isWorker);
   const departures = workers.filter((node) => !isAlive(node)).map(({ leftAt }) => leftAt);
   return [from, ...departures.filter((at) => from <= at && at <= to)].some((at) => {
-    const started = workers.filter(({ startedAt }) => startedAt + STARTUP_MS <= at);
+    const started = workers.filter(({ startedAt }) => startedAt + startupMs <= at);
     const newest = Math.max(...started.map(({ release }) => release));
     return !started.some(({ release, leftAt }) => release === newest && at < leftAt);
   });

@@ -39,6 +39,9 @@ export const SINCE_1_3 = ['forgetSoonerMs'];
 /** The feature that plan/fields.mjs adds, and that 1.3.0 lacks. */
 export const SINCE_2_0 = ['newField'];
 
+/** The features that plan/links.mjs adds. */
+const OF_LINKS = ['slowLinks', 'slowNode'];
+
 /** The features that `createDraw` enables. */
 export const DRAWN = [
   ...FATES,
@@ -62,6 +65,7 @@ export const FEATURES = [
   ...SINCE_1_2,
   ...SINCE_1_3,
   ...SINCE_2_0,
+  ...OF_LINKS,
 ];
 
 /** The features that 0.6.0 lacks. Without `visit`, its options are gone too. */
@@ -88,6 +92,11 @@ export const HARSH = [
   'reset',
   'cut',
 ];
+/**
+ * A pause of a process, which plan/links.mjs adds. It may outlast a lease of the store, but not the
+ * heartbeat timeout, so unlike `freeze` it must not cost a room.
+ */
+export const STALL = 'stall';
 
 /**
  * Some situations need five or more choices to coincide, which independent draws almost never do.

@@ -7,6 +7,7 @@ import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
 import { withNewFields } from './fields.mjs';
 import { drawKind, drawLimit } from './kinds.mjs';
+import { withSlowLinks } from './links.mjs';
 import { drawOperations } from './operations.mjs';
 import { withSoonerTimes } from './retention.mjs';
 
@@ -31,7 +32,8 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const changed = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
   const timed = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
   const whole = withNewFields(createDraw(seededRandom(seed).fork('fields')), timed);
-  return without(whole, [...lacks, ...omitted]);
+  const slowed = withSlowLinks(seededRandom(seed).fork('links'), whole);
+  return without(slowed, [...lacks, ...omitted]);
 }
 
 /** Each fault begins near an operation, where it has something to disturb. */

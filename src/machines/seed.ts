@@ -81,7 +81,12 @@ export const seedMachine = setup({
     planned: ({ context }) => context.delayMs,
     healthy: ({ context }) => context.silenceLimitMs,
   },
-  guards: { isAbsent: ({ context }) => isAbsence(context.lastFailure) },
+  guards: {
+    // A proxy accepts the connection and closes it while its node is down, which reads as
+    // `protocol`. That is no rejection if a node has answered at this address before.
+    isAbsent: ({ context: { lastFailure, nodes } }) =>
+      isAbsence(lastFailure) || (lastFailure === 'protocol' && nodes.length > 0),
+  },
   actions: {
     meet: assign({
       nodes: (_, { nodes }: { nodes: readonly NodeId[] }) => nodes,

@@ -69,6 +69,20 @@ describe('a seed address', () => {
     expect(state()).toBe('waiting');
   });
 
+  it.each([
+    [false, 'waiting'],
+    [true, 'dialing'],
+  ])(
+    'that closes links unanswered takes `redial` only if a node was met there (%s: %s)',
+    (wasMet, expected) => {
+      const { seed, send, state } = startSeed();
+      if (wasMet) for (const type of ['round.met', 'lost', 'dial'] as const) send(type);
+      seed.send({ type: 'round.failed', failure: 'protocol' });
+      send('redial');
+      expect(state()).toBe(expected);
+    },
+  );
+
   it('is tried at once, and with growing backoff while it fails', () => {
     const { clock, rounds, send, context } = startSeed();
     for (const waitMs of [100, 200, 400]) {

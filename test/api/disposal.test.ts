@@ -71,6 +71,14 @@ test('`await using` stops a feed, and the serving of a kind', async () => {
   );
 });
 
+test('`await using` on a further handle leaves a kind to the call that serves it', async () => {
+  const { cluster } = await startNode();
+  const served = entities(cluster, lamps);
+  await use(entities(cluster, { name: lamps.name }));
+  await use(entities(cluster, lamps));
+  expect((await served.create('hall')).key).toBe('hall');
+});
+
 test('`await using` closes a web handler, which then asks its clients to disconnect', async () => {
   const { cluster } = await startNode();
   const kinds = { lamps: expose(entities(cluster, lamps), { read: () => true, view: () => ({}) }) };

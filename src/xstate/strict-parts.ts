@@ -11,9 +11,10 @@
  */
 import { types } from 'node:util';
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { InvalidArgumentError } from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { asDelayMs, isTemporal } from '../support/temporal.ts';
+import { asDelayMs } from '../support/temporal.ts';
 import { delayNameOf, isAssign, isEnqueue, isValidDelay } from './actions.ts';
 import { clockOf } from './actors.ts';
 import { copyOf } from './initial-context.ts';
@@ -161,19 +162,21 @@ export class StrictParts {
   }
 }
 
+/** XState would fire any other value than a number at once. */
 function delayInMs(delay: unknown, place: string): unknown {
   if (!isCallback(delay) && typeof delay !== 'object') return delay;
   return (args: never, params: unknown) => {
     const given = isCallback(delay) ? delay(args, params) : delay;
-    if (typeof given !== 'object') return given;
+    if (isValidDelay(given) || given === undefined || given === null) return given;
     const { self }: { readonly self: AnyActorRef } = args;
     const delayMs = asDelayMs(
       given,
       () => (clockOf(self) ?? running().clock)?.now?.() ?? Number.NaN,
     );
-    if (!isTemporal(given) || isValidDelay(delayMs)) return delayMs;
-    throw new TypeError(
-      `The delay ${place} is ${preview(given)}. Use milliseconds, a Duration, an Instant or a ZonedDateTime.`,
+    if (isValidDelay(delayMs)) return delayMs;
+    throw new InvalidArgumentError(
+      `the delay ${place} must be a number of milliseconds, a Duration, a Date, an Instant or a ZonedDateTime, got ${preview(given)}`,
+      'delay',
     );
   };
 }

@@ -144,6 +144,22 @@ test.each<[string, unknown]>([
   expect(await values()).toEqual(['rung', 'rung']);
 });
 
+test.each([['2027-04-01T00:00Z'], ['PT1H'], [{ hours: 1 }], [new Date(Number.NaN)], [Number.NaN]])(
+  'a room refuses the delay %j, instead of firing it at once',
+  async (delay) => {
+    const { sim, cluster } = await start();
+    const machine = setup({ delays: { later: () => delay as number } }).createMachine({
+      initial: 'wait',
+      states: { wait: { after: { later: 'done' } }, done: {} },
+    });
+    const created = rooms(cluster, { name: 'rooms', machine }).create('a');
+    const { cause } = await sim.settle(created.then(() => ({}), Object));
+    expect(cause.message).toContain(
+      "the delay 'later' must be a number of milliseconds, a Duration",
+    );
+  },
+);
+
 test('a duration with months is refused as a sleep and as a delay', async () => {
   const month = Temporal.Duration.from({ months: 1 });
   const problem = 'a Temporal.Duration with years or months, which have no fixed length';

@@ -44,7 +44,20 @@ const CHANGED_INTERNALS: Lists = {
 };
 
 /** Tests that expect something that the changelog lists as removed or corrected. */
-const EXEMPTIONS: Lists = {};
+const EXEMPTIONS: Lists = {
+  'a new cluster holds its singletons for 2 s': [
+    'actors/singleton/singletons.test.ts > a singleton server handles a burst that exceeds its mailbox',
+    'actors/singleton/singletons.test.ts > a singleton function handles a burst that exceeds its mailbox',
+  ],
+  'a state waits for its next owner while that is connected': [
+    'sharding/keys/key-moves.test.ts > with `handOver`, a state that cannot move is reported as lost if the next owner is frozen',
+  ],
+  'the text of an error names all its nested errors': [
+    'cli/halt-texts.test.ts > `doctor` and `show` describe the error of a halted entity as "fetch failed: connect ECONNREFUSED ::1:443"',
+    'cli/halt-texts.test.ts > `doctor` and `show` describe the error of a halted entity as "connect ECONNREFUSED ::1:443"',
+    'cli/halt-texts.test.ts > `show` prints the last error of a step together with its cause',
+  ],
+};
 
 describeLastRelease('the tests of release', () => {
   function open(): ReleasedSuite {

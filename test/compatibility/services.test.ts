@@ -73,7 +73,7 @@ describeLastRelease('starts and stops beside nodes of release', () => {
     },
   );
 
-  test('an ask that is cut off when an old node stops fails with `node_down`, and its `delivered` is `maybe`', async () => {
+  test('an ask that is cut off when an old node stops fails with `stopped`, and its `delivered` is `maybe`', async () => {
     const a = await startWorker(LAST_RELEASE, 'a', [], 500);
     const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
     onTestFinished(() => b.kill());
@@ -83,6 +83,6 @@ describeLastRelease('starts and stops beside nodes of release', () => {
         .ask('stop')
         .catch(({ reason, delivered }) => [reason, delivered]),
     );
-    expect(failure).toEqual(['node_down', 'maybe']);
+    expect(failure).toEqual(['stopped', 'maybe']);
   });
 });

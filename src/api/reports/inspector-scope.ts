@@ -15,7 +15,8 @@ export function scopeOf(options: { readonly only?: unknown }): Scope {
   return ({ machine, key }) => {
     if (machine.startsWith('node:')) return names.has('cluster');
     const name = machine.slice(machine.indexOf(':') + 1);
-    return names.has(name) || names.has(`${name}/${key}`);
+    // Commands print the name with its prefix, as in `entity:orders`.
+    return [name, machine].some((each) => names.has(each) || names.has(`${each}/${key}`));
   };
 }
 

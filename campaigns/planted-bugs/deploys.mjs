@@ -12,6 +12,12 @@ const TWO_SINGLETONS = 'the singleton is forked';
 const REORDERED = 'a key is reordered';
 
 const bug = (name, rule, ...change) => ({ name, rule, edits: [edit(...change)] });
+/** For a bug whose situation is too rare among the seeds, or needs a latency above 300 ms. */
+const testedBug = (name, title, ...change) => ({
+  name,
+  test: { file: 'test/rooms/slow-links.test.ts', title },
+  edits: [edit(...change)],
+});
 
 export const DEPLOY_MUTANTS = [
   bug(
@@ -28,9 +34,9 @@ export const DEPLOY_MUTANTS = [
     'nodes.some(hasLeft) || (seeksCrashed && isSteady)',
     '(seeksCrashed && isSteady && !nodes.some(hasLeft))',
   ),
-  bug(
+  testedBug(
     'a seed that has crashed is dialled only with backoff',
-    undefined,
+    'the only seed forks no room when it restarts two minutes after a crash',
     REDIALS,
     '(seeksCrashed && isSteady)',
     'false',
@@ -51,7 +57,6 @@ export const DEPLOY_MUTANTS = [
   ),
   {
     name: 'all colliding claims are withdrawn',
-    rule: TWO_SINGLETONS,
     edits: [
       edit(VOTE, 'claimants.find((id) => id < self.id)', 'claimants.find((id) => id !== self.id)'),
       edit(CANDIDACY, 'claimant !== undefined && claimant < self.id', 'claimant !== undefined'),
@@ -85,16 +90,16 @@ export const DEPLOY_MUTANTS = [
     '(isExpected ? MOVES.maxHoldMs : MOVES.unclaimedMs)',
     'MOVES.unclaimedMs',
   ),
-  bug(
+  testedBug(
     'rooms wait for only 2 s after a reset',
-    FORKED,
+    'a reset of all links of a node forks no room',
     'src/actors/moving/absences.ts',
     '!isBack && !isOnTrial',
     '!isBack',
   ),
-  bug(
+  testedBug(
     'meeting another new node ends the first hold',
-    undefined,
+    'the only seed forks no room when it restarts together with another node',
     FIRST_HOLD,
     'isNew === false',
     'true',
@@ -107,4 +112,32 @@ export const DEPLOY_MUTANTS = [
     'return host.isJoining();',
     'return false;',
   ),
+  testedBug(
+    'a pause counts towards the first hold',
+    'the only seed forks no room when it blocks',
+    NEWCOMER,
+    'Math.min(now - this.#sweptAt, 2 * tickMs)',
+    '(now - this.#sweptAt)',
+  ),
+  testedBug(
+    'a node does not wait for a stopping node that it has not met',
+    'a node that joins waits for the rooms of a stopping node',
+    `${MESH}/shard-moves.ts`,
+    'this.#service?.awaitsLeaver() === true',
+    'false',
+  ),
+  {
+    name: 'a candidate that loses drops the state',
+    test: {
+      file: 'test/actors/singleton/slow-links.test.ts',
+      title: 'a candidate that has received the state and lost its vote',
+    },
+    edits: [
+      edit(
+        CANDIDACY,
+        "release: () => this.#roster.set('claim', name, false),",
+        "release: () => { this.#roster.set('claim', name, false); if (!this.#isLeaving) this.#kept.take(); },",
+      ),
+    ],
+  },
 ];

@@ -20,11 +20,11 @@ test('a reset of all links of a node forks no room, although the next handshake 
   expect([await addToRooms('a'), losses]).toEqual([[2], []]);
 });
 
-test('the only seed forks no room when it restarts 20 s after a crash', async () => {
+test('the only seed forks no room when it restarts two minutes after a crash', async () => {
   const { sim, kill, addToRooms, starts } = await countingCluster({ hasRooms });
   await sim.advance(16_000);
   kill('a');
-  await sim.advance(20_000);
+  await sim.advance(120_000);
   expect(await addToRooms('b')).toEqual([1, 2]);
   sim.start('a');
   await sim.advance(10);

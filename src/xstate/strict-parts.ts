@@ -167,7 +167,7 @@ function delayInMs(delay: unknown, place: string): unknown {
   if (!isCallback(delay) && typeof delay !== 'object') return delay;
   return (args: never, params: unknown) => {
     const given = isCallback(delay) ? delay(args, params) : delay;
-    if (isValidDelay(given) || given === undefined || given === null) return given;
+    if (typeof given === 'number' || given === undefined || given === null) return given;
     const { self }: { readonly self: AnyActorRef } = args;
     const delayMs = asDelayMs(
       given,

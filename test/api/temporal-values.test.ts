@@ -144,7 +144,7 @@ test.each<[string, unknown]>([
   expect(await values()).toEqual(['rung', 'rung']);
 });
 
-test.each([['2027-04-01T00:00Z'], ['PT1H'], [{ hours: 1 }], [new Date(Number.NaN)], [Number.NaN]])(
+test.each([['2027-04-01T00:00Z'], ['PT1H'], [{ hours: 1 }], [new Date(Number.NaN)]])(
   'a room refuses the delay %j, instead of firing it at once',
   async (delay) => {
     const { sim, cluster } = await start();

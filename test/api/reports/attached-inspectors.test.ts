@@ -124,6 +124,10 @@ test.each([
     ['games/g1', 'helper', 'carts/a/b', 'helper'],
   ],
   [['games'], ['games/g1', 'helper', 'games/g2', 'helper']],
+  [
+    ['entity:carts/c1', 'keyed:games/g1'],
+    ['games/g1', 'helper', 'carts/c1', 'helper'],
+  ],
   [['counter'], [expect.stringContaining('/x:'), 'helper']],
   [['cart', 'carts/c'], []],
 ])(

@@ -5,14 +5,10 @@ import { KindNode } from './kind-node.ts';
 
 describe('a transition fails if a delay is invalid', () => {
   test.each([
-    [
-      after,
-      () => Number.NaN,
-      "'due' must be a number of milliseconds, a Duration, a Date, an Instant or a ZonedDateTime, got NaN",
-    ],
+    [after, () => Number.NaN, "'due' of 'posts' must be a number of milliseconds, got NaN"],
     [after, () => undefined, "'due' of 'posts' must be a number of milliseconds, got undefined"],
     [after, () => '5', "'due' must be a number of milliseconds"],
-    [raised, () => Number.NaN, "'due' must be a number"],
+    [raised, () => Number.NaN, `the delay of "send" in 'posts' must be a number`],
     [raised, () => new Date(Number.NaN), "'due' must be a number"],
   ])('and the error names the delay (case %#)', async (config, due, text) => {
     const kind = kindOf(config, { due });

@@ -126,7 +126,7 @@ test.each([
   [['games'], ['games/g1', 'helper', 'games/g2', 'helper']],
   [
     ['entity:carts/c1', 'keyed:games/g1'],
-    ['games/g1', 'helper', 'carts/c1', 'helper'],
+    ['carts/c1', 'helper', 'games/g1', 'helper'],
   ],
   [['counter'], [expect.stringContaining('/x:'), 'helper']],
   [['cart', 'carts/c'], []],

@@ -167,7 +167,8 @@ function delayInMs(delay: unknown, place: string): unknown {
   if (!isCallback(delay) && typeof delay !== 'object') return delay;
   return (args: never, params: unknown) => {
     const given = isCallback(delay) ? delay(args, params) : delay;
-    if (typeof given === 'number' || given === undefined || given === null) return given;
+    // `isSlow && 500` means no delay if it is false.
+    if (typeof given === 'number' || given === false || given == null) return given;
     const { self }: { readonly self: AnyActorRef } = args;
     const delayMs = asDelayMs(
       given,

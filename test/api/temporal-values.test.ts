@@ -160,6 +160,15 @@ test.each([['2027-04-01T00:00Z'], ['PT1H'], [{ hours: 1 }], [new Date(Number.NaN
   },
 );
 
+test('in a room, the delay `false` means no delay', async () => {
+  const { sim, cluster } = await start();
+  const entry = raise(RING, { delay: () => false as never });
+  const states = { waiting: { entry: Object(entry), on: { ring: 'rung' } }, rung: {} };
+  const machine = createMachine({ initial: 'waiting', states });
+  const room = await sim.settle(rooms(cluster, { name: 'bells', machine }).create('a'));
+  expect((await sim.settle(room.snapshot()))?.value).toBe('rung');
+});
+
 test('a duration with months is refused as a sleep and as a delay', async () => {
   const month = Temporal.Duration.from({ months: 1 });
   const problem = 'a Temporal.Duration with years or months, which have no fixed length';

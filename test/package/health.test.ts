@@ -9,7 +9,7 @@ import { npm } from './managers.ts';
 import { packedTarball } from './packed.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
-const PACKAGES = ['xstate@5.33.5', 'rxjs@7.8.2', 'express@5.3.0', 'fastify@5.12.10'];
+const PACKAGES = ['xstate@5.33.5', 'rxjs@7.8.2', 'express@5.3.0', 'fastify@5.12.13'];
 
 const PROGRAM = `
 import express from 'express';

@@ -136,7 +136,7 @@ export const DEPLOY_MUTANTS = [
       edit(
         CANDIDACY,
         "release: () => this.#roster.set('claim', name, false),",
-        "release: () => { this.#roster.set('claim', name, false); if (!this.#isLeaving) this.#kept.take(); },",
+        "release: () => { this.#roster.set('claim', name, false); if (!this.#chart.getSnapshot().context.isLeaving) this.#kept.take(); },",
       ),
     ],
   },

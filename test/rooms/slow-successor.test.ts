@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { type Rooms, rooms } from '../../src/rooms/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
-import { latency } from '../support/counting-cluster.ts';
+import { latency, msUntilTerminate } from '../support/counting-cluster.ts';
 
 /** Resolves once `old` has one room of each kind, and `new` is running. */
 async function deploy({ kinds = 1, latencyMs = 300, isServed = true }) {
@@ -66,6 +66,12 @@ test('the rooms of twelve kinds move, although a round trip for each kind would 
 test('a frozen peer delays the stop by at most 9 s', async () => {
   const { sim, stop } = await deploy({ isServed: false });
   expect(await stop(async () => sim.freeze('new'))).toBeLessThanOrEqual(9_000);
+});
+
+test('a frozen peer that serves no rooms leaves 4 s of the stop to the `terminate` hooks', async () => {
+  const { sim, stop } = await deploy({ isServed: false });
+  sim.freeze('new');
+  expect(await msUntilTerminate(sim, 'old', stop)).toBeLessThan(3_000);
 });
 
 test('a peer that serves no rooms delays the stop by less than a second', async () => {

@@ -2,7 +2,7 @@
 import { assign, createMachine, fromCallback } from 'xstate';
 import { reply } from '../../src/machine.ts';
 import { type Rooms, rooms } from '../../src/rooms/index.ts';
-import { createSimulation } from '../../src/testing/index.ts';
+import { createSimulation, type Simulation } from '../../src/testing/index.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `room ${at}`);
 const PATIENT = { timeoutMs: 30_000 };
@@ -113,4 +113,26 @@ export async function countingCluster(options: Options = {}) {
   await self.add(`${first[0]}`);
   if (hasRooms) await self.addToRooms(`${first[0]}`);
   return self;
+}
+
+/** Spawns a server on the node, and resolves to the time from the stop until its `terminate`. */
+export async function msUntilTerminate(
+  sim: Simulation,
+  name: string,
+  stop: () => Promise<unknown>,
+) {
+  const { actors } = sim.node(name).cluster;
+  let terminatedAt = Infinity;
+  actors.behaviors.register('buffer', {
+    init: () => 0,
+    handleCall: () => [0, 0],
+    handleCast: () => 0,
+    terminate: () => {
+      terminatedAt = sim.clock.now();
+    },
+  });
+  await sim.settle(actors.spawn('buffer'));
+  const since = sim.clock.now();
+  await stop();
+  return terminatedAt - since;
 }

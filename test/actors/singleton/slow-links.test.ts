@@ -1,6 +1,6 @@
 /** The election of a singleton waits for evidence, and so keeps its state on slow links. */
 import { expect, test } from 'vitest';
-import { countingCluster, latency } from '../../support/counting-cluster.ts';
+import { countingCluster, latency, msUntilTerminate } from '../../support/counting-cluster.ts';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 
@@ -162,3 +162,14 @@ test('two candidates with copies of the state do not block each other if they la
   expect(await stop('a')).toBeLessThan(2_000);
   expect([await add('b'), losses]).toEqual([2, []]);
 });
+
+test.for(['a', 'b'])(
+  'beside a suspected candidate, the stop of %s begins its `terminate` hooks at once',
+  async (name) => {
+    const { sim, stop, others, starts } = await countingCluster({ names: ['a', 'b'] });
+    sim.freeze(others(name));
+    await sim.advance(11_000);
+    expect(await msUntilTerminate(sim, name, () => stop(name))).toBeLessThan(100);
+    expect(starts).toEqual(['a']);
+  },
+);

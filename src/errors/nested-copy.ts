@@ -6,7 +6,7 @@ import { isError, redactedTextOf } from './short-text.ts';
 /** With messages of 1,000 characters, this many errors stay far below the limit of a message. */
 const MAX_ERRORS = 32;
 /** Each failed cleanup of one block adds a level. */
-export const MAX_NESTING = 8;
+const MAX_NESTING = 8;
 
 const LEFT_OUT = /^\d+ more left out$/;
 

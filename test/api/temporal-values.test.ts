@@ -148,7 +148,7 @@ test.each([['2027-04-01T00:00Z'], ['PT1H'], [{ hours: 1 }], [new Date(Number.NaN
   'a room refuses the delay %j, instead of firing it at once',
   async (delay) => {
     const { sim, cluster } = await start();
-    const machine = setup({ delays: { later: () => delay as number } }).createMachine({
+    const machine = setup({ delays: { later: () => delay as never } }).createMachine({
       initial: 'wait',
       states: { wait: { after: { later: 'done' } }, done: {} },
     });

@@ -35,7 +35,8 @@ export function linesOf(chart: Chart): readonly Line[] {
     for (const to of targetsOf(edge, parents)) {
       if (to === edge.from) continue;
       const id = `${edge.from}>${to}`;
-      const line = lines.getOrInsert(id, { id, from: edge.from, to, edges: [], labels: [] });
+      const line = lines.get(id) ?? { id, from: edge.from, to, edges: [], labels: [] };
+      lines.set(id, line);
       line.edges = [...line.edges, index];
       if (!line.labels.some((known) => known.text === text)) line.labels = [...line.labels, label];
     }

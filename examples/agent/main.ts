@@ -19,6 +19,7 @@ const FILES = new Map([
 ]);
 
 await createTable(pool);
+// With `stopOnSignals`, running requests finish even if this instance is the only node.
 await Cluster.start({ store: postgresStore(pool), stopOnSignals: true });
 const chats = entities(Cluster, chatKind);
 await chats.started;

@@ -12,7 +12,7 @@ const machine = createMachine({
 const { CLUSTER_PORT } = process.env;
 await Cluster.start({
   store: memoryStore(),
-  // On SIGTERM or SIGINT, this finishes the running requests, closes the server and stops the node.
+  // This node has no peer and runs no step, so by default a signal would cut off its requests.
   stopOnSignals: true,
   ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }),
 });

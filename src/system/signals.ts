@@ -19,7 +19,7 @@ const LONGER_ADVICE = 'To wait longer, raise `leaveTimeoutMs`.';
 /**
  * The key of the shared listener. It is global, because with two copies of the package, each would
  * see the other's listener and leave it to that one to exit the process. Raise its number with each
- * change of `SignalledNode`.
+ * change of `SignalledNode` or `SignalStop` that an older copy could not work with.
  */
 const SHARED = Symbol.for('chartmesh.signals.2');
 
@@ -41,6 +41,11 @@ export interface SignalStop {
 export interface SignalledNode {
   /** True if `stopOnSignals` is not set. The node then leaves the signal to any other listener. */
   readonly isImplicit: boolean;
+  /**
+   * True if the node does not ask for SIGINT, so that Ctrl-C ends even a script that computes. If
+   * another node of the process listens for SIGINT, that signal stops both.
+   */
+  readonly leavesSigint?: boolean;
   readonly leaveTimeoutMs: number;
   /** Notifies the peers of the stop, and resolves once they know of it. */
   announce(): Promise<void>;
@@ -107,6 +112,7 @@ class Shutdown {
     if (process.versions.deno && this.nodes.size === 0)
       process.on('removeListener', this.#onRemoval);
     for (const signal of SIGNALS) {
+      if (signal === 'SIGINT' && node.leavesSigint) continue;
       // The listener must run first, to count those that the application has added with `once`.
       if (!process.listeners(signal).includes(this.#listener))
         process.prependListener(signal, this.#listener);
@@ -114,7 +120,10 @@ class Shutdown {
     this.nodes.add(node);
     return () => {
       this.nodes.delete(node);
-      if (this.nodes.size === 0 && this.beganAt === undefined) this.#close();
+      if (this.beganAt !== undefined) return;
+      if (this.nodes.size === 0) this.#close();
+      else if (this.nodes.values().every(({ leavesSigint }) => leavesSigint))
+        process.off('SIGINT', this.#listener);
     };
   }
 

@@ -1,6 +1,6 @@
 /** What a signal does to a process that has not set `stopOnSignals`. */
 import { once } from 'node:events';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { spawn } from '../../harness/child-process.mjs';
 import { LocalNode } from '../support/local-node.ts';
 
@@ -34,6 +34,135 @@ test.for([
   ['has `stopOnSignals: false`', { config: 'stopOnSignals: false' }],
 ] as const)('a node that %s does not listen', async ([, options]) => {
   expect(await run('signal();', options)).toEqual(['SIGTERM']);
+});
+
+/**
+ * Defines `runJob`, whose one step calls the given function, and `listeners`, which prints the
+ * numbers of listeners for SIGTERM and SIGINT.
+ */
+const JOBS = `const { defineKind, entities, memoryStore } = await import('chartmesh/durable');
+  const { sequence } = await import('chartmesh/machine');
+  let work;
+  const machine = sequence().step('work', () => work()).done();
+  const jobs = entities(cluster, defineKind({ name: 'jobs', machine }), { store: memoryStore() });
+  const runJob = async (step = () => {}) => {
+    work = step;
+    await (await jobs.create(crypto.randomUUID(), {})).result();
+  };
+  const listeners = () => console.log(['SIGTERM', 'SIGINT'].map((name) => process.listenerCount(name)).join());
+  const startOther = async (config) => {
+    const other = createTestCluster();
+    await other.start({ nodeName: 'b', host: '127.0.0.1', port: 0, ...config });
+    return other;
+  };`;
+
+describe('a node without a peer', () => {
+  const runAlone = (code: string, config = '') => run(JOBS + code, { hasPeer: false, config });
+
+  test('lets its running step finish after SIGTERM, and then ends by that signal', async () => {
+    const code = "await runJob(() => (signal(), sleep(200).then(() => console.log('finished'))));";
+    expect(await runAlone(code)).toEqual(['finished', 'stopped', 'SIGTERM']);
+  });
+
+  test('listens only for SIGTERM, from its first attempt of a step until it stops', async () => {
+    const code = `await jobs.started;
+      listeners();
+      await runJob(listeners);
+      await runJob();
+      listeners();
+      await cluster.stop();
+      listeners();`;
+    expect(await runAlone(code)).toEqual(['0,0', '1,0', '1,0', 'stopped', '0,0', 0]);
+  });
+
+  test('is ended by SIGINT while it computes after a step', async () => {
+    const code = "await runJob(); process.kill(process.pid, 'SIGINT'); for (;;);";
+    expect(await runAlone(code)).toEqual(['SIGINT']);
+  });
+
+  test('with `stopOnSignals: false` is ended by SIGTERM while it computes after a step', async () => {
+    const code = 'await runJob(); signal(); for (;;);';
+    expect(await runAlone(code, 'stopOnSignals: false')).toEqual(['SIGTERM']);
+  });
+
+  test('also listens for SIGINT once it has met a peer, and stops only once', async () => {
+    const code = `await runJob();
+      await startOther({ seeds: [cluster.getLocalNodeId()], stopOnSignals: false });
+      while (cluster.getConnectedNodes().length === 0) await sleep(5);
+      await runJob(listeners);
+      process.kill(process.pid, 'SIGINT');`;
+    expect(await runAlone(code)).toEqual(['1,1', 'stopped', 'SIGINT']);
+  });
+
+  test('leaves no listener behind if it meets a peer after a step, and then stops', async () => {
+    const code = `await runJob();
+      const other = await startOther({ seeds: [cluster.getLocalNodeId()], stopOnSignals: false });
+      while (cluster.getConnectedNodes().length === 0) await sleep(5);
+      await Promise.all([cluster.stop(), other.stop()]);
+      listeners();`;
+    expect(await runAlone(code)).toEqual(['stopped', '0,0', 0]);
+  });
+
+  test('does not listen for SIGINT if it meets its first peer during the stop', async () => {
+    const code = `await runJob(async () => {
+        signal();
+        while (cluster.ready().reason !== 'stopping') await sleep(5);
+        await startOther({ seeds: [cluster.getLocalNodeId()], stopOnSignals: false });
+        while (cluster.getConnectedNodes().length === 0) await sleep(5);
+        listeners();
+      });`;
+    expect(await runAlone(code, 'leaveTimeoutMs: 60_000')).toEqual(['1,0', 'stopped', 'SIGTERM']);
+  });
+
+  test('listens again from its first attempt after a restart', async () => {
+    const code = `await runJob();
+      await cluster.stop();
+      await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, logger: false });
+      listeners();
+      await runJob(listeners);
+      signal();`;
+    expect(await runAlone(code)).toEqual(['stopped', '0,0', '1,0', 'stopped', 'SIGTERM']);
+  });
+
+  test('no longer catches SIGINT once the other node of its process has stopped', async () => {
+    const code = `const other = await startOther({ stopOnSignals: true });
+      await runJob(listeners);
+      await other.stop();
+      listeners();
+      signal();`;
+    expect(await runAlone(code)).toEqual(['1,1', '1,0', 'stopped', 'SIGTERM']);
+  });
+
+  test('stops on SIGINT too if another node of its process listens for it', async () => {
+    const code = `await startOther({ stopOnSignals: true });
+      await runJob();
+      process.kill(process.pid, 'SIGINT');`;
+    expect(await runAlone(code)).toEqual(['stopped', 0]);
+  });
+
+  test("leaves SIGTERM to the application's own listener, and keeps running steps", async () => {
+    const code = `process.on('SIGTERM', async () => {
+        await runJob(listeners);
+        console.log(cluster.ready().isReady);
+        await cluster.stop();
+        process.exit(7);
+      });
+      await runJob();
+      signal();`;
+    expect(await runAlone(code)).toEqual(['1,0', 'true', 'stopped', 7]);
+  });
+
+  test('does not count a guest as a peer, and the guest does not listen', async () => {
+    const code = `const { createGuest } = await import('chartmesh');
+      await jobs.started;
+      const guest = await createGuest({ seeds: [cluster.getLocalNodeId()] });
+      work = listeners;
+      await (await entities(guest, { name: 'jobs' }).create('j', {})).result();
+      await cluster.stop();
+      listeners();
+      await guest.stop();`;
+    expect(await runAlone(code)).toEqual(['1,0', 'stopped', '0,0', 0]);
+  });
 });
 
 test("the application's own listener stays in charge, and is the only one", async () => {

@@ -11,5 +11,6 @@ export function startNode(): Promise<void> {
   const url = process.env.DATABASE_URL;
   if (!url) throw new Error('Set DATABASE_URL to a PostgreSQL database');
   const store = postgresStore(url, { schema: 'chartmesh' });
+  // With `stopOnSignals`, running requests finish even if this server is the only node.
   return Cluster.start({ store, ifRunning: 'keep', stopOnSignals: true });
 }

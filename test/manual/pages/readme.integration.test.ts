@@ -17,7 +17,8 @@ test('the cluster of the README prints what the README shows', async () => {
   a.child.kill('SIGTERM');
   await b.until(/^down: .*\n/m);
   expect(b.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
-  expect([await a.exit(), a.stderr, b.stderr]).toEqual([0, '', '']);
+  await a.exit();
+  expect([a.child.signalCode, a.stderr, b.stderr]).toEqual(['SIGTERM', '', '']);
 });
 
 test('the first service of the guide prints what its page shows', async () => {

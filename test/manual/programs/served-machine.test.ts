@@ -16,11 +16,13 @@ async function serve(calls: string) {
   return runFiles({ 'main.ts': `${main}\n${calls}`, 'counter.ts': counter });
 }
 
-test('the served machine refuses an invalid event, and SIGTERM ends its process with code 0', async () => {
+test('the served machine refuses an invalid event, and a graceful stop ends its process with code 0', async () => {
   const program = await serve(
-    `console.log(await ref.ask({ type: 7 }).catch((error) => error.reason), await ref.ask({ type: 'read' }));`,
+    `console.log(await ref.ask({ type: 7 }).catch((error) => error.reason), await ref.ask({ type: 'read' }));
+    process.once('SIGTERM', () => Cluster.stop());
+    console.log('listening');`,
   );
-  await program.until(/invalid 0/);
+  await program.until(/invalid 0\nlistening/);
   program.child.kill('SIGTERM');
   await expect.poll(() => program.child.exitCode).toBe(0);
 });

@@ -44,7 +44,7 @@ describePostgres('the PostgreSQL advice in docs/production/databases.md', () => 
     const address = `postgres://shop@/${database.database}?host=${host}`;
     const start = blockOf('docs/production/databases.md', 'postgresStore(');
     const options = `host: '127.0.0.1', port: ${await freePort()}, $&`;
-    const source = `${replaced(start, 'stopOnSignals', options)}
+    const source = `${replaced(start, 'store:', options)}
       import { defineKind, entities } from 'chartmesh/durable';
       import { createMachine } from 'xstate';
       const kind = defineKind({ name: 'orders', machine: createMachine({}) });

@@ -7,7 +7,6 @@ import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import type { MembershipStatus } from '../membership/split-brain.ts';
 import type { ClusterStore } from '../ports.ts';
-import type { EntityMove } from './drain.ts';
 import type { NodeManager } from './management.ts';
 import type { EntityRouter } from './refs/entity-ref.ts';
 
@@ -45,14 +44,20 @@ export interface LifecycleState {
   unreachedSeeds(): readonly AnyActorRef[];
 }
 
+/** The hand-over of the entities that a stopping node serves. */
+export interface EntityMove {
+  /** The longest `handOverMs` that a served kind has set, or 0. */
+  readonly handOverMs: number;
+  /** Begins to move them. Returns null if running work may still need them on this node. */
+  begin(): Promise<void> | null;
+  stopAttempts(): void;
+}
+
 /** The state that `chartmesh/durable` owns, once the application has called `entities`. */
 export interface EntitiesState {
   readonly router: EntityRouter;
   /** Whether the application has given this node a kind to serve. */
   servesKinds(): boolean;
-  /**
-   * Prepares the hand-over of a stop. `staying` are the other nodes that are not stopping.
-   * `handOverMs` is the longest one that a served kind has set, or 0.
-   */
-  move(staying: () => readonly string[]): EntityMove & { readonly handOverMs: number };
+  /** Prepares the hand-over of a stop. `staying` are the other nodes that are not stopping. */
+  move(staying: () => readonly string[]): EntityMove;
 }

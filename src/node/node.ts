@@ -12,6 +12,7 @@ import { type Core, type CoreInput, createCore } from './core.ts';
 import { accept } from './handshake/acceptor.ts';
 import { SecretRing } from './handshake/secrets.ts';
 import { unheardWarning, waitingWarning } from './lone-warnings.ts';
+import type { DrainPhase } from './session/data-plane.ts';
 
 /** Finds the host to advertise for a bind address. Calls `done` once, possibly synchronously. */
 export type Advertise = (config: NodeConfig, done: (host: string) => void) => void;
@@ -22,8 +23,6 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
    * A lower bound for the incarnation, which must grow across starts even if the clock goes back.
    */
   readonly minIncarnation: number;
-  /** Hands the entities over to other nodes. Calls `done` once, possibly synchronously. */
-  readonly handOver: (done: () => void) => () => void;
 }
 
 /** A node whose port is bound, as the facade uses it. */
@@ -148,16 +147,8 @@ export class ClusterNode implements Effects {
     };
   }
 
-  drain(report: (event: LifecycleEvent) => void): () => void {
-    return this.#boundCore().dataPlane.drain.finishAsks(() => report({ type: 'drain.done' }));
-  }
-
-  handOver(report: (event: LifecycleEvent) => void): () => void {
-    return this.#input.handOver(() => report({ type: 'handOver.done' }));
-  }
-
-  terminate(report: (event: LifecycleEvent) => void): () => void {
-    return this.#boundCore().dataPlane.drain.terminate(() => report({ type: 'terminate.done' }));
+  drain(phase: DrainPhase, done: () => void): () => void {
+    return this.#boundCore().dataPlane.drain.run(phase, done);
   }
 
   get goodbyeMs(): number {

@@ -46,10 +46,10 @@ export class WaitingCalls {
     this.host = host;
     this.#maxQueueBytes = SERVICES.queuesPerLine * node.limits.maxDataQueueBytes;
     // The replicas of a node share its thread, and so its line.
-    const { line } = node.drain;
+    const { line } = node.startedCalls;
     this.line =
       line instanceof CallLine ? line : new CallLine(node.ports.clock, this.#maxQueueBytes);
-    node.drain.line = this.line;
+    node.startedCalls.line = this.line;
   }
 
   enter(call: IncomingCall, asks: IncomingAsks): void {
@@ -84,9 +84,9 @@ export class WaitingCalls {
 
   /** Notes that a call which has waited in the line has run, which extends the limit of a stop. */
   ranFromLine(readAt: number): void {
-    const { drain, ports } = this.host.node;
+    const { ports, startedCalls } = this.host.node;
     this.#ranAt = ports.clock.now();
-    drain.callRan(readAt, this.#ranAt);
+    startedCalls.ran(readAt);
   }
 
   /** Lets the calls wait for new methods, because the old ones may have lost their resources. */

@@ -50,16 +50,16 @@ describe('while a node stops gracefully', () => {
     await sim.advance(10);
     expect(await timeOf(sim, stop(sim))).toBe(510);
     expect(await asked).toBe('stopped, maybe');
-    expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
+    expect(warnings).toEqual([expect.stringContaining('(asks without a reply: 1)')]);
   });
 
-  it('idle actors add no time to the stop', async () => {
+  it('idle actors add only the wait for the markers of its peers to the stop', async () => {
     const { sim } = await services();
     await addWorker(sim, 'n2');
     await spawnServer(sim, () => {});
     await sim.advance(10);
     const withActors = await timeOf(sim, stop(sim));
-    expect([withActors, await timeOf(sim, sim.node('n3').cluster.stop())]).toEqual([10, 10]);
+    expect([withActors, await timeOf(sim, sim.node('n3').cluster.stop())]).toEqual([25, 10]);
   });
 
   it('a spawn on it fails with `node_down`', async () => {
@@ -133,7 +133,7 @@ describe('when a node stops, the `terminate` callback of a server', () => {
     const asked = outcomeOf(ref.ask(9_000, { timeoutMs: 60_000 }));
     await sim.settle(stop(sim));
     expect([isFlushed, await asked]).toEqual([true, 'stopped, yes']);
-    expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
+    expect(warnings).toEqual([expect.stringContaining('(asks without a reply: 1)')]);
   });
 
   it('does not delay the stop by trying to spawn another server', async () => {

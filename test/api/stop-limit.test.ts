@@ -73,7 +73,7 @@ test('endless work of every sort and a frozen peer together hold a stop for nine
   expect(await timeOf(sim, stop())).toBeLessThanOrEqual(9_000);
   sim.thaw();
   expect(warnings).toEqual([
-    expect.stringContaining('promises of `waitUntil`: 1, handlers of sent messages: 1'),
+    expect.stringContaining('handlers of sent messages: 1, promises of `waitUntil`: 1'),
   ]);
 });
 

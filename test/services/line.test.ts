@@ -357,7 +357,7 @@ test('after a backlog, a node still has its whole time limit for moving shards',
   });
   const calls = burst(5, 10 * MINUTE);
   const soon = (what: string) => sleep(30).then(() => order.push(what));
-  ActorsOwner.internals(cluster.actors)?.actors.node.drain.departures.add({
+  ActorsOwner.internals(cluster.actors)?.actors.node.departures.add({
     ...{ isIdle: false, unfinished: 0, hasStates: false },
     leave: () => calls.then(() => soon('moved')),
     close() {

@@ -44,7 +44,7 @@ describe('a stop', () => {
     cluster.waitUntil(stopped);
     expect(await outcome(stopped)).toBe(10);
     expect(warnings()).toEqual([
-      'this node stops with unfinished work (asks without a reply: 0, servers whose `terminate` has not finished: 0, promises of `waitUntil`: 1). Raise `leaveTimeoutMs`, or make the work shorter',
+      'this node stops with unfinished work (promises of `waitUntil`: 1). Raise `leaveTimeoutMs`, or make the work shorter',
     ]);
   });
 

@@ -11,6 +11,8 @@ export interface Terminable {
 }
 
 export class Terminations {
+  /** The asks in progress that have failed because of `shutDownAll`. */
+  failedAsks = 0;
   /** The servers whose `terminate` has not been called yet, or has not finished. */
   readonly #unfinished = new Set<Terminable>();
   /** The server whose `terminate` is on the call stack. */
@@ -53,13 +55,8 @@ export class Terminations {
     if (this.#calling) this.#unfinished.delete(this.#calling);
   }
 
-  /**
-   * Shuts down all servers. Returns the number of asks in progress that have failed because of it.
-   */
-  shutDownAll(isLate: boolean): number {
+  shutDownAll(isLate: boolean): void {
     this.#isShutDown = true;
-    let failedAsks = 0;
-    for (const server of [...this.#unfinished]) if (server.shutDown(isLate)) failedAsks += 1;
-    return failedAsks;
+    for (const server of [...this.#unfinished]) if (server.shutDown(isLate)) this.failedAsks += 1;
   }
 }

@@ -1,7 +1,7 @@
 /** Serves the entities of one store, for one run of this node from start to stop. */
 
 import type { NodeRun } from '../../actors/actors.ts';
-import { halfClosingMs } from '../../actors/stop-deadlines.ts';
+import { halfClosingMs } from '../../actors/stop/deadlines.ts';
 import { StoresDifferError } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { FIXED } from '../../limits.ts';

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The rules of all transports, on top of a carrier. The carrier only moves frames. */
 
-import type { OpenWork } from '../../actors/moving/departures.ts';
+import type { OpenWork } from '../../actors/stop/work-source.ts';
 import { trackCall } from '../../errors/first-calls.ts';
 import {
   InvalidShardingOptionError,

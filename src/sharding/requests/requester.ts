@@ -1,7 +1,7 @@
 import { Deadlines } from '../../actors/association/deadlines.ts';
 import { Listeners } from '../../actors/association/listeners.ts';
 import { PendingAsks, Rounds, type Waiting } from '../../actors/association/pending-asks.ts';
-import type { OpenWork } from '../../actors/moving/departures.ts';
+import type { OpenWork } from '../../actors/stop/work-source.ts';
 import { SelfRequestError } from '../../errors/handlers.ts';
 import {
   EnvelopeExpiredError,

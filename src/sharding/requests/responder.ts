@@ -1,5 +1,5 @@
 import { Deadlines } from '../../actors/association/deadlines.ts';
-import type { OpenWork } from '../../actors/moving/departures.ts';
+import type { OpenWork } from '../../actors/stop/work-source.ts';
 import {
   EnvelopeExpiredError,
   NoShardSubscriberError,

@@ -1,5 +1,6 @@
 /** Connects the handlers of keys with the subscription of their shard, and with its moves. */
 
+import type { KeyMailbox } from '../../actors/moving/departures.ts';
 import type { SavedState, StateCodec } from '../../actors/moving/state-codec.ts';
 import type { WarningCode } from '../../inspect/warning-codes.ts';
 import { MOVES } from '../../limits/moves.ts';
@@ -22,6 +23,8 @@ export interface HeldKey {
    * turns out to have served its key meanwhile.
    */
   readonly isActor: boolean;
+  /** Set if the handler is an actor that has started. */
+  readonly mailbox?: KeyMailbox | undefined;
   /** Ends the handler. */
   retire(): void;
 }
@@ -64,7 +67,7 @@ export class ShardKeys {
   isClosed = false;
   /** Until when a moving machine may finish its work, by the clock of the `StateCarrier`. */
   settleUntil = 0;
-  readonly #closing = new Set<Pick<HeldKey, 'key'>>();
+  readonly #closing = new Set<Pick<HeldKey, 'key' | 'mailbox'>>();
   /**
    * The keys that may have had a handler, besides those in `held`. Once any handler has ended, it
    * is null, which stands for all keys of the shard.
@@ -100,11 +103,15 @@ export class ShardKeys {
     return [...this.held, ...this.#closing].map(({ key }) => key);
   }
 
+  get mailboxes(): readonly KeyMailbox[] {
+    return [...this.held, ...this.#closing].flatMap(({ mailbox }) => mailbox ?? []);
+  }
+
   /** The handler is ending. `closed` never rejects. */
   ending(handler: HeldKey, closed: Promise<void>): void {
     this.held.delete(handler);
     this.#former = null;
-    const entry = { key: handler.key };
+    const entry = { key: handler.key, mailbox: handler.mailbox };
     this.#closing.add(entry);
     void closed.then(() => this.#closing.delete(entry));
   }

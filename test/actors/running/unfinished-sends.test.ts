@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { addWorker, services, sleep, timeOf } from '../../api/services.ts';
 
 const warningOf = (count: number) =>
-  `this node stops with unfinished work (asks without a reply: 0, servers whose \`terminate\` has not finished: 0, handlers of sent messages: ${count}). Raise \`leaveTimeoutMs\`, or make the work shorter`;
+  `this node stops with unfinished work (handlers of sent messages: ${count}). Raise \`leaveTimeoutMs\`, or make the work shorter`;
 
 test('a stop counts the sent messages that a function is still handling at its limit', async () => {
   const { sim, warnings } = await services({ nodes: 1 });

@@ -216,7 +216,7 @@ export class ActionNames {
   }
 
   #watchPromise(host: EffectHost, label: string, promise: Promise<unknown>): void {
-    host.attempts.nodeStop?.awaitAction(promise);
+    host.attempts.nodeStop?.actions.add(promise);
     promise.catch((error) => host.warn(new ActionRejectedError(label, error)));
     this.warnOnce(
       host,

@@ -1,0 +1,79 @@
+/** The work of a node's actors and replicas, for its stop. */
+import type { ActorTable, LocalActor } from './association/actor-table.ts';
+import type { ManagedNode } from './management.ts';
+import type { Terminations } from './running/terminations.ts';
+import type { Intake } from './stop/intake.ts';
+import {
+  ASKS,
+  hasOpen,
+  type OpenWork,
+  openAt,
+  SENDS,
+  type WorkSource,
+} from './stop/work-source.ts';
+import type { Streams } from './streams/streams.ts';
+
+interface ActorWork extends Pick<ManagedNode, 'replicas'> {
+  readonly intake: Intake;
+  readonly mailboxes: { readonly sendCount: number };
+  readonly singletons: Record<'openAsks' | 'waiting', ReadonlySet<unknown>>;
+  readonly streams: Streams;
+  readonly table: ActorTable;
+  readonly terminations: Terminations;
+}
+
+export function actorSources(node: ActorWork): WorkSource[] {
+  const { intake, mailboxes, replicas, streams, table, terminations } = node;
+  const { openAsks, waiting } = node.singletons;
+  const sends = (actor: LocalActor) => actor.unfinishedSends?.() ?? 0;
+  const toSingletons = openAt('work', () => [...openAsks].map((ask) => () => openAsks.has(ask)));
+  let busy: OpenWork[] = [];
+  return [
+    {
+      stage: 'work',
+      name: SENDS,
+      count: () =>
+        [...table.values()].reduce((sum, each) => sum + sends(each), mailboxes.sendCount),
+      isAwaited() {
+        // Search all actors again only once those of the last search have finished.
+        if (mailboxes.sendCount > 0 || hasOpen(busy)) return true;
+        busy = [...table.values()].filter(sends).map((actor) => () => sends(actor) > 0);
+        return busy.length > 0;
+      },
+    },
+    // An ask belongs to no association while it waits for a node to run its singleton.
+    { ...toSingletons, name: ASKS, count: () => Math.min(waiting.size, toSingletons.count()) },
+    {
+      // The calls and streams of services are counted as asks.
+      stage: 'work',
+      begin() {
+        for (const replica of replicas.values()) replica.beginStop();
+      },
+      notes() {
+        const names = [...replicas].flatMap(([name, one]) =>
+          one.report().running > 0 ? name : [],
+        );
+        const open = streams.openCount > 0 ? [`open streams: ${streams.openCount}`] : [];
+        return names.length > 0
+          ? [...open, `services with running calls: ${names.join(', ')}`]
+          : open;
+      },
+      cutOff() {
+        for (const replica of replicas.values()) replica.handBack();
+        streams.cutOff();
+      },
+    },
+    {
+      stage: 'terminate',
+      name: 'servers whose `terminate` has not finished',
+      begin: () => terminations.shutDownAll(intake.hasLateAsks),
+      count: () => terminations.size,
+    },
+    {
+      stage: 'terminate',
+      name: ASKS,
+      count: () => terminations.failedAsks,
+      isAwaited: () => false,
+    },
+  ];
+}

@@ -1,0 +1,139 @@
+/** A stop knows its work only through the sources that features register. */
+import { expect, test } from 'vitest';
+import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
+import { STAGES } from '../../../src/actors/stop/work-source.ts';
+import { actorHandler, Client, meshTransport, message, Node } from '../../../src/sharding/index.ts';
+import { outcomeOf, services, sleep, timeOf } from '../../api/services.ts';
+
+async function site(nodes = 1) {
+  const made = await services({ nodes });
+  const node = made.sim.node('n1');
+  const { drain } = ActorsOwner.internals(node.cluster.actors)?.actors.node ?? {};
+  return { ...made, node, drain, stop: () => timeOf(made.sim, node.cluster.stop()) };
+}
+
+test('one registration makes a stop wait for a new kind of work', async () => {
+  const { drain, node, stop, warnings } = await site();
+  let uploads = 2;
+  drain?.add({ stage: 'work', name: 'uploads', count: () => uploads });
+  void sleep(node, 3_000).then(() => {
+    uploads = 0;
+  });
+  expect([await stop(), warnings]).toEqual([3_000, []]);
+});
+
+test.for([
+  ['work', 7_000],
+  ['handOver', 7_000],
+  ['terminate', 8_000],
+  ['replies', 8_000],
+] as const)(
+  'endless work of the stage %s is named and cut off after %i ms',
+  async ([stage, ms]) => {
+    const { drain, stop, warnings } = await site();
+    let cuts = 0;
+    drain?.add({ stage, name: 'uploads', count: () => 2, cutOff: () => cuts++ });
+    expect([await stop(), cuts, warnings]).toEqual([
+      ms,
+      1,
+      [
+        'this node stops with unfinished work (uploads: 2). Raise `leaveTimeoutMs`, or make the work shorter',
+      ],
+    ]);
+  },
+);
+
+test('each stage begins when the work of the one before has ended', async () => {
+  const { drain, node, sim, stop } = await site();
+  const since = sim.clock.now();
+  const log: string[] = [];
+  for (const stage of STAGES.toReversed()) {
+    let endsAt = Infinity;
+    const begin = () => {
+      log.push(`${Math.round(sim.clock.now() - since)} ${stage}`);
+      endsAt = node.clock.now() + 98;
+    };
+    drain?.add({ stage, begin, isAwaited: () => node.clock.now() < endsAt });
+  }
+  await stop();
+  expect(log.join(', ')).toBe(
+    '0 work, 100 handOver, 200 terminate, 300 close, 400 requests, 500 replies',
+  );
+});
+
+test('a removed source is not awaited', async () => {
+  const { drain, stop } = await site();
+  drain?.add({ stage: 'work', name: 'uploads', count: () => 1 })();
+  expect(await stop()).toBe(0);
+});
+
+test('a running call can ask a server with `terminate` until the limit', async () => {
+  const { sim, node, actorsOf, stop } = await site();
+  const actors = actorsOf('n1');
+  const handleCall = () => ['row', 0] as const;
+  actors.behaviors.register('pool', {
+    init: () => 0,
+    handleCall,
+    handleCast: () => 0,
+    terminate() {},
+  });
+  const pool = await sim.settle(actors.spawn('pool'));
+  await sim.settle(actors.serve('shop', { buy: () => sleep(node, 6_900).then(() => pool.ask(0)) }));
+  const bought = outcomeOf(actors.service('shop').ask('buy', 0, { timeoutMs: 60_000 }));
+  await stop();
+  expect(await bought).toBe('row');
+});
+
+test('an ask that begins to wait for a singleton during a stop causes no warning', async () => {
+  const { sim, node, actorsOf, stop, warnings } = await site();
+  actorsOf('n1').behaviors.register('desk', () => 'open');
+  const desk = await sim.settle(actorsOf('n1').singleton('desk', { minNodes: 2 }));
+  node.cluster.waitUntil(sleep(node, 300));
+  const asked = sleep(node, 100).then(() => outcomeOf(desk.ask(0)));
+  await stop();
+  expect([await sim.settle(asked), warnings]).toEqual(['node_down, no', []]);
+});
+
+/** Serves keys on the node with this behavior, and returns a function that notifies one key. */
+async function serveKeys({ sim, node }: Awaited<ReturnType<typeof site>>, behavior: never) {
+  const transport = meshTransport(node.cluster);
+  const handler = actorHandler(() => behavior, { cacheSize: 9, clock: node.clock, onError() {} });
+  const shards = new Node({ transport, numShards: 1, handler });
+  shards.run().catch(() => {});
+  await sim.settle(shards.started);
+  const client = new Client({ transport, numShards: 1 });
+  const notify = async (count: number) => {
+    for (let left = count; left > 0; left -= 1) client.key('a').notify(message('add'), {});
+    await sim.advance(2_500);
+  };
+  return { notify, shards };
+}
+
+test('the accepted messages of a key can still ask a server with `terminate`', async () => {
+  const made = await site();
+  const { sim, node, actorsOf, stop } = made;
+  let saved = 0;
+  const handleCall = () => [++saved, 0] as const;
+  const pool = { init: () => 0, handleCall, handleCast: () => 0, terminate() {} };
+  actorsOf('n1').behaviors.register('pool', pool);
+  const ref = await sim.settle(actorsOf('n1').spawn('pool'));
+  const handleCast = () => sleep(node, 100).then(() => ref.ask(0));
+  const { notify } = await serveKeys(made, { init: () => 0, handleCall, handleCast } as never);
+  await notify(60);
+  await stop();
+  expect(saved).toBe(60);
+});
+
+test('a stop waits for a key that still closes after its shard was released long before', async () => {
+  const made = await site();
+  const { sim, node, stop, warnings } = made;
+  let saved = 0;
+  const handleCast = () => sleep(node, 100).then(() => ++saved);
+  const server = { init: () => 0, handleCall: () => [0, 0], handleCast };
+  const { notify, shards } = await serveKeys(made, server as never);
+  await notify(150);
+  void shards.stop();
+  await sim.advance(8_000);
+  await stop();
+  expect([saved, warnings]).toEqual([150, []]);
+});

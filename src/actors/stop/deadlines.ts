@@ -9,7 +9,7 @@ export interface StopFacts {
   readonly handOverMs: number;
   /** Until when the node has accepted asks. It matters only with `handOverMs`. */
   acceptedUntil: number;
-  /** When the hooks began. It matters only if the process was blocked at the limit. */
+  /** When the hooks began, which is after the limit if the process was blocked then. */
   hooksFrom: number;
 }
 
@@ -38,6 +38,8 @@ export function stopDeadlines(facts: StopFacts): StopDeadlines {
   const { limitMs, handOverMs, acceptedUntil, hooksFrom } = facts;
   const newWork = Math.max(limitMs - askMs(limitMs), handOverMs);
   const limit = Math.max(limitMs, Math.min(acceptedUntil, newWork) + askMs(limitMs));
-  const hooks = Math.max(limit, hooksFrom) + halfClosingMs(limitMs);
-  return { newWork, limit, hooks, end: hooks + halfClosingMs(limitMs) };
+  const halfMs = halfClosingMs(limitMs);
+  // Hooks that begin late, behind work that hangs, may also use half of the goodbye's time.
+  const hooks = Math.max(limit + halfMs, hooksFrom + 1.5 * halfMs);
+  return { newWork, limit, hooks, end: Math.max(limit, hooksFrom) + 2 * halfMs };
 }

@@ -4,7 +4,7 @@
  */
 import type { DataPlaneHost, DrainPhase, DrainPhases } from '../../node/session/data-plane.ts';
 import type { Timer } from '../../ports.ts';
-import { halfClosingMs, type StopDeadlines, type StopFacts, stopDeadlines } from './deadlines.ts';
+import { type StopDeadlines, type StopFacts, stopDeadlines } from './deadlines.ts';
 import { STAGES, type Stage, type WorkSource } from './work-source.ts';
 
 /** The interval at which a stop checks its sources. Polling spares each call a callback. */
@@ -71,7 +71,8 @@ export class Drain implements DrainPhases {
 
   get goodbyeMs(): number {
     if (!this.hasBegun) return Infinity;
-    return Math.max(this.#deadlines.end - this.elapsedMs, halfClosingMs(this.plan.limitMs));
+    const { hooks, end } = this.#deadlines;
+    return end - Math.min(hooks, this.elapsedMs);
   }
 
   get #deadlines(): StopDeadlines {

@@ -84,6 +84,26 @@ test('a running call can ask a server with `terminate` until the limit', async (
   expect(await bought).toBe('row');
 });
 
+test.for([
+  [1_400, 8_400, true],
+  [60_000, 8_500, false],
+] as const)(
+  'behind endless work, a `terminate` of %i ms ends the stop after %i ms',
+  async (row) => {
+    const { sim, node, actorsOf, stop } = await site();
+    let isFlushed = false;
+    const terminate = () =>
+      sleep(node, row[0]).then(() => {
+        isFlushed = true;
+      });
+    const server = { init: () => 0, handleCall: () => [0, 0] as const, handleCast: () => 0 };
+    actorsOf('n1').behaviors.register('cache', { ...server, terminate });
+    await sim.settle(actorsOf('n1').spawn('cache'));
+    node.cluster.waitUntil(new Promise(() => {}));
+    expect([row[0], await stop(), isFlushed]).toEqual(row);
+  },
+);
+
 test('an ask that begins to wait for a singleton during a stop causes no warning', async () => {
   const { sim, node, actorsOf, stop, warnings } = await site();
   actorsOf('n1').behaviors.register('desk', () => 'open');

@@ -200,6 +200,7 @@ export interface Logger {
 export type CounterName =
   | 'processes'
   | 'actors.restarts'
+  | 'asks.refused'
   | 'links.refused'
   | 'records.in'
   | 'records.out'

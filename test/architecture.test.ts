@@ -282,6 +282,6 @@ describe('the architecture check, given a line that the rules allow,', () => {
 
 test('a violation names its file, its line and the remedy', () => {
   expect(violationsOf('src/wire/codec.ts', '// a comment', '', "import '../api/x.ts';")).toEqual([
-    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine} -> console -> {web, operations} -> {api, durable, rooms} -> {services, sharding} -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client, redaction} -> codec -> {ports, limits, errors, fields, support}: move the shared value down, or pass it in from above',
+    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine} -> console -> {web, operations} -> {api, durable, rooms} -> {services, sharding} -> actors -> node -> load -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client, redaction} -> codec -> {ports, limits, errors, fields, support}: move the shared value down, or pass it in from above',
   ]);
 });

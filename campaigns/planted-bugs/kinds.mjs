@@ -43,7 +43,13 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'timers: a timer fires without checking the inbox for earlier messages',
-    edits: [edit(QUEUE, 'this.hasRows ? NEVER_READ.at : this.#inboxRead.at', 'Infinity')],
+    edits: [
+      edit(
+        QUEUE,
+        'this.hasRows ? NEVER_READ.at : notAfter(this.#entries[0], this.#inboxRead.at)',
+        'Infinity',
+      ),
+    ],
   },
   {
     name: 'history: a rejected write still appends its transitions',

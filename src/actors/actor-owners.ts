@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../errors/actors.ts';
 import { otherCopyProblem, ownedByThisCopy } from '../errors/copies.ts';
+import type { WorkLine } from '../load/work-line.ts';
 import type { Clock, ClusterStore, Counters, Random } from '../ports.ts';
 import type { Actors } from './actors.ts';
 
@@ -7,6 +8,7 @@ import type { Actors } from './actors.ts';
 export interface ActorInternals {
   readonly actors: Actors;
   readonly clock: Clock;
+  readonly line: WorkLine;
   readonly random: Random;
   readonly counters: Counters;
   /**

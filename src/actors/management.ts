@@ -2,6 +2,7 @@
 import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { ReplicaReport } from '../inspect/service-reports.ts';
 import { SERVICES } from '../limits/services.ts';
+import type { OverloadReports } from './association/overload-reports.ts';
 import type { ReplyTo } from './association/reply-to.ts';
 import type { SystemPart } from './association/system.ts';
 import type { Directory } from './names/directory.ts';
@@ -27,6 +28,7 @@ interface LocalReplica {
 export interface ManagedNode {
   readonly directory: Directory;
   readonly emptyAsks: EmptyAsks;
+  readonly overloadReports: Pick<OverloadReports, 'summary'>;
   /** The replicas that this node serves, by the names of their services. */
   readonly replicas: Map<string, LocalReplica>;
 }
@@ -64,7 +66,9 @@ export function createManagement(manager: NodeManager | null, node: ManagedNode)
     asks: {
       diagnose: (_, replyTo) => {
         const diagnosis = manager?.diagnose();
-        if (diagnosis) replyTo.send({ ...diagnosis, ...diagnoseServices(node) });
+        const refusedAsks = node.overloadReports.summary;
+        const load = { ...diagnoseServices(node), ...(refusedAsks && { refusedAsks }) };
+        if (diagnosis) replyTo.send({ ...diagnosis, ...load });
         else replyTo.fail('failed', 'no');
       },
       drain: (_, replyTo) => void drain(replyTo),

@@ -138,7 +138,7 @@ const ASK_ADVICE = {
       'The actor ended before it answered: find or spawn another one. If its node was stopping, raise `leaveTimeoutMs` there. Unless `delivered` is `no`, repeat only an idempotent message.',
     stopping: 'The node of the actor is stopping, and accepts no more asks: ask another actor.',
     failed: 'The actor threw the error in `error.cause`.',
-    busy: "The actor's mailbox is full, the actor is restarting, or its unsent replies exceed `limits.maxDataQueueBytes`: send fewer asks, or retry later.",
+    busy: "The actor's mailbox is full, the actor is restarting or overloaded, or its unsent replies exceed `limits.maxDataQueueBytes`: send fewer asks, or retry later.",
     cancelled: "The caller's signal was aborted.",
     not_serializable:
       'The answer cannot be sent: it must be plain data, and fit in `limits.maxMessageBytes`. If it is too large, request it in parts, or raise that limit on all nodes.',
@@ -163,7 +163,7 @@ export const isAskReason = reasonIn(ASK_ADVICE);
  *
  * The value of `delivered` depends on the reason:
  *
- * - `maybe` for `timeout`.
+ * - `maybe` for `timeout`, or `no` if the actor's node has reported that the ask never started.
  * - `maybe` for `node_down` and `cancelled`, or `no` if the ask had not been sent yet.
  * - `yes` for `stopped`, or `no` if the ask still waited in the mailbox. It may be `maybe` if the
  *   stop of a node has cut the ask off.

@@ -4,6 +4,7 @@ import { ShardingError } from '../errors/sharding.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { withSite } from '../errors/throw-site.ts';
 import { preview } from '../errors.ts';
+import { isOverloadCause, OVERLOAD_WORDING } from '../load/refusals.ts';
 import { type Failure, failure } from './protocol.ts';
 
 const WORDINGS: {
@@ -60,11 +61,12 @@ export function roomError(room: string, call: string, failed: Failure): EntityEr
     cause.stack = `${cause.name}: ${cause.message}\n    thrown ${failed.site}`;
   // A machine's own error may hold private data, and stays in `cause`.
   const detail = cause === undefined || reason === 'threw' ? '' : `: ${thrownText(cause)}`;
+  const wording = words && { text: words[0] + detail, hint: words[1] };
   const error = new EntityError(room, reason, delivered, {
     cause,
     subject: call === 'ask' ? undefined : `${call} of ${room}`,
     isRepeatable: call !== 'ask',
-    wording: words && { text: words[0] + detail, hint: words[1] },
+    wording: reason === 'overloaded' && isOverloadCause(cause) ? OVERLOAD_WORDING : wording,
   });
   return withSite(error, failed.site);
 }

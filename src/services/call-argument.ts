@@ -1,7 +1,7 @@
 import type { ReplyTo } from '../actors/association/reply-to.ts';
+import type { TimedCall } from '../load/overload.ts';
 import type { Clock } from '../ports.ts';
 import type { ServiceCall } from './methods.ts';
-import type { TimedCall } from './overload.ts';
 
 interface ReceivedCall extends TimedCall {
   readonly isStream: boolean;

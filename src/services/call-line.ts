@@ -7,11 +7,11 @@
  */
 
 import { SERVICES } from '../limits/services.ts';
+import { sliceLeftMs, sliceMs, type TimedCall } from '../load/overload.ts';
 import type { Clock } from '../ports.ts';
 import { atEndOfPoll } from '../support/planned.ts';
 import { CallOrder } from './call-order.ts';
 import type { QueuedCall } from './call-queue.ts';
-import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';
 
 export class CallLine {
   readonly #calls: CallOrder;

@@ -4,9 +4,10 @@
  * starving the others: a node whose oldest call is urgent shares the time equally with the node
  * that has the oldest call of all. Equal numbers of calls would favour the slow ones.
  */
+
+import { isUrgent } from '../load/overload.ts';
 import type { Clock } from '../ports.ts';
 import { CallQueue, type QueuedCall } from './call-queue.ts';
-import { isUrgent } from './overload.ts';
 
 /** The waiting calls of one calling node. They always start in order. */
 class Lane extends CallQueue {

@@ -1,5 +1,5 @@
 import { SERVICES } from '../limits/services.ts';
-import type { TimedCall } from './overload.ts';
+import type { TimedCall } from '../load/overload.ts';
 
 /** A call that cannot start yet. It is in at most one queue at a time. */
 export abstract class QueuedCall implements TimedCall {

@@ -1,7 +1,7 @@
+import { afterIdleness, type Load, NO_LOAD } from '../load/overload.ts';
 import type { Clock } from '../ports.ts';
 import type { Slots } from './concurrency.ts';
 import type { ServiceMethod } from './methods.ts';
-import { afterIdleness, type Load, NO_LOAD } from './overload.ts';
 
 /** A method of a replica, with what its calls have shown so far. */
 export class ServedMethod {

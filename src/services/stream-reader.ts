@@ -9,10 +9,10 @@ import type { ItemReceiver } from '../actors/streams/streams.ts';
 import type { KeptMessage } from '../codec/kept-message.ts';
 import { AskError, type AskReason } from '../errors/actors.ts';
 import { SERVICES } from '../limits/services.ts';
+import { isExpiring } from '../load/overload.ts';
 import type { Timer } from '../ports.ts';
 import { onAbort } from '../support/on-abort.ts';
 import { namedError } from './call-errors.ts';
-import { isExpiring } from './overload.ts';
 import { isEndless, readReply, writeStreamRequest } from './protocol.ts';
 import { StreamItems } from './stream-items.ts';
 

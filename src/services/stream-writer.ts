@@ -9,8 +9,8 @@ import { isStream, isThenable } from '../codec/realm.ts';
 import { NotSerializableError } from '../errors/actors.ts';
 import { fieldsOf } from '../fields.ts';
 import { SERVICES } from '../limits/services.ts';
+import { isExpiring } from '../load/overload.ts';
 import { type ItemSource, sourceOf } from './item-source.ts';
-import { isExpiring } from './overload.ts';
 import { STREAM_END, type StreamRequest, withItemName } from './protocol.ts';
 
 /** Distinguishes the refusal of an item from an error of the same class that the method throws. */

@@ -6,12 +6,6 @@ import type { ActorNode } from '../actors/actor-node.ts';
 import type { IncomingAsks } from '../actors/association/incoming-asks.ts';
 import { serviceGroup } from '../actors/names/service-groups.ts';
 import { SERVICES } from '../limits/services.ts';
-import type { Timer } from '../ports.ts';
-import { runWithoutContext } from '../system/no-context.ts';
-import { CallLine } from './call-line.ts';
-import { QueuedCall } from './call-queue.ts';
-import type { IncomingCall } from './incoming-call.ts';
-import type { LoadReports } from './load-reports.ts';
 import {
   afterRefusal,
   isExpiring,
@@ -19,7 +13,13 @@ import {
   isOverloaded,
   mustRefuse,
   patienceMs,
-} from './overload.ts';
+} from '../load/overload.ts';
+import type { Timer } from '../ports.ts';
+import { runWithoutContext } from '../system/no-context.ts';
+import { CallLine } from './call-line.ts';
+import { QueuedCall } from './call-queue.ts';
+import type { IncomingCall } from './incoming-call.ts';
+import type { LoadReports } from './load-reports.ts';
 import type { ServedMethod } from './served-method.ts';
 
 interface WaitingHost {

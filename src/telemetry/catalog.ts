@@ -86,6 +86,11 @@ export const COUNTERS = {
     description: 'Messages from a later release that this node has skipped as unknown',
     attributes: [],
   },
+  'chartmesh.ask.refused': {
+    unit: '{ask}',
+    description: 'Asks to actors, rooms and entities that this node has refused in an overload',
+    attributes: [],
+  },
   'chartmesh.reply.dropped': {
     unit: '{reply}',
     description: 'Answers dropped because a queue was full',

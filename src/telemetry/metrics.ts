@@ -175,6 +175,7 @@ export class Metrics {
     counter('chartmesh.link.bytes', both('bytes'));
     counter('chartmesh.link.records', both('records'));
     counter('chartmesh.message.unknown', [['messages.unknown']]);
+    counter('chartmesh.ask.refused', [['asks.refused']]);
     counter('chartmesh.reply.dropped', [['replies.dropped']]);
   }
 

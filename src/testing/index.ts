@@ -52,11 +52,15 @@ export type {
   StartOptions,
 } from './simulation/simulation-options.ts';
 
+import { WorkLine } from '../load/work-line.ts';
+
 /**
  * Like `createCluster()`, for tests: the node may listen on port 0, and `ports` replaces the clock,
  * the network or any other dependency.
  */
 export function createTestCluster(ports: Partial<ClusterPorts> = {}): LocalCluster {
   const isExposed = ports.network === undefined;
-  return new LocalCluster({ ...systemPorts(), allowPortZero: true, isExposed, ...ports });
+  // A node with a clock of its own stands for a process of its own.
+  const own = ports.clock && { line: new WorkLine(ports.clock) };
+  return new LocalCluster({ ...systemPorts(), allowPortZero: true, isExposed, ...own, ...ports });
 }

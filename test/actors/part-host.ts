@@ -9,6 +9,7 @@ import { Rounds } from '../../src/actors/association/pending-asks.ts';
 import { RetryQueue } from '../../src/actors/association/retry-queue.ts';
 import type { PartHost } from '../../src/actors/association/system.ts';
 import { LIMITS, type Limits } from '../../src/limits.ts';
+import { WorkLine } from '../../src/load/work-line.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import type { Clock } from '../../src/ports.ts';
 import { createCounters } from '../../src/system/counters.ts';
@@ -31,6 +32,13 @@ export function partHost(clock: Clock, limits: Partial<Limits> = {}): PartHost {
   const host = {
     self,
     ports: { clock, counters, random: seededRandom(1) },
+    line: new WorkLine(clock),
+    waitingMessages: 0,
+    reporter: {
+      bug(error: unknown) {
+        throw error;
+      },
+    },
     limits: { ...LIMITS, ...limits },
     table: new ActorTable(),
     deadlines: new Deadlines(clock, () => Number.POSITIVE_INFINITY),

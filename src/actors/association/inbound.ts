@@ -72,6 +72,7 @@ export class Inbound implements DataReceiver {
     this.#present = { session, held: new Fifo() };
     this.#maxHeldBytes = host.limits.maxDataQueueBytes + host.limits.maxMessageBytes;
     this.#ended = ended;
+    association.rejectLink = () => this.#present.session.reject();
     session.receiver = this;
   }
 

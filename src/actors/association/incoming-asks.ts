@@ -3,6 +3,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { FIXED, type Limits } from '../../limits.ts';
+import { isOverloadCause } from '../../load/refusals.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 import type { Ports } from '../../ports.ts';
@@ -16,6 +17,7 @@ import {
   writeFailure,
   writePayload,
 } from './message-writing.ts';
+import type { OverloadReports } from './overload-reports.ts';
 import type { PayloadWarnings } from './payload-warnings.ts';
 import { ReplyOverflow, type ReplyReserve } from './reply-overflow.ts';
 import type { Asker, ReplyTo } from './reply-to.ts';
@@ -27,6 +29,7 @@ export interface AnswerHost {
   readonly foreign: Foreign;
   readonly deadLetters: DeadLetters;
   readonly payloadWarnings?: PayloadWarnings;
+  readonly overloadReports?: OverloadReports;
   /** Without it, a large reply must fit into the send queue. */
   readonly replyReserve?: ReplyReserve;
 }
@@ -101,6 +104,8 @@ export class IncomingAsks implements Asker {
     method?: string,
   ): void {
     this.open.delete(ask);
+    if (reason === 'busy' && isOverloadCause(error))
+      this.#host.overloadReports?.refused(nameOf(by));
     const failure = writeFailure(reason, delivered, error);
     try {
       this.#put(DATA.fail, by, ask, failure, method ?? by);

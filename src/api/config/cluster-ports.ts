@@ -1,5 +1,6 @@
 import { Actors } from '../../actors/actors.ts';
 import { InvalidClusterConfigError } from '../../errors.ts';
+import { WorkLine } from '../../load/work-line.ts';
 import type { Advertise } from '../../node/node.ts';
 import type { Clock, ClusterStore, Network, Ports } from '../../ports.ts';
 import {
@@ -33,6 +34,8 @@ import type { EncryptionPorts } from './encryption.ts';
 export interface ClusterPorts extends Ports, EncryptionPorts {
   /** The actor runtime. It must not be shared between Cluster objects. */
   readonly actors: Actors;
+  /** Runs the application's code in time slices. The nodes of one thread share it. @internal */
+  readonly line: WorkLine;
   /**
    * Chooses the host address that appears in a node's id, if the node listens on every interface.
    */
@@ -72,6 +75,9 @@ const clock: Clock = {
   ...systemClock,
   afterPoll: (run) => systemClock.afterPoll(() => afterMembers(run)),
 };
+
+/** The nodes of a thread take turns on it, and so share one line. */
+const line = new WorkLine(clock);
 
 /** The nodes of a thread share a heap, and so one collector. */
 const collector = new YoungCollector(systemHeap);
@@ -128,6 +134,7 @@ export function systemPorts(actors: Actors = new Actors()): ClusterPorts {
   return {
     actors,
     clock,
+    line,
     random: systemRandom,
     keys: systemKeys,
     resolver: systemResolver,

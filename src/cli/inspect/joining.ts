@@ -45,14 +45,14 @@ export function splitNotes(visits: readonly Visit[]): readonly Note[] {
   return [{ lines, record: { clusters } }];
 }
 
-/** Reports nodes that wait for peers, failing rooms, flapping peers and timeouts. */
+/** Reports nodes that wait for peers, failing rooms, flapping peers, timeouts and overloads. */
 export function nodeNotes(examined: readonly Examined[]): readonly Note[] {
   return nodeFindingsIn(examined).flatMap((found) => {
     const wording = nodeWording(found, TERMINAL);
     const { type, ...fields } = found;
     const record =
       found.type === 'flapping' ? { flapping: found.flapping, reportedBy: found.nodes } : fields;
-    const trouble = type === 'timeouts' && { trouble: type };
+    const trouble = (type === 'timeouts' || type === 'overloaded') && { trouble: type };
     return wording ? { lines: linesOf(wording), record: { ...trouble, ...record } } : [];
   });
 }

@@ -15,6 +15,7 @@
 import { Deadlines } from '../../actors/association/deadlines.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import type { WorkLine } from '../../load/work-line.ts';
 import type { Clock } from '../../ports.ts';
 import { atMost } from '../../support/timers.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
@@ -123,10 +124,10 @@ export class BurstWindow {
   /** The pending calls that wait or have waited. */
   readonly #delayed = new Set<Held>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, line?: WorkLine) {
     this.#clock = clock;
     this.#ticks = new Ticks(clock);
-    this.#deadlines = new Deadlines(clock, (now) => this.#expire(now));
+    this.#deadlines = new Deadlines(clock, (now) => this.#expire(now), line);
   }
 
   /** Returns the deadline of a call that is made now. @throws InvalidArgumentError */

@@ -126,6 +126,7 @@ export function nodeFinding(found: NodeFinding, to: Audience = TERMINAL): Findin
     case 'timeouts':
     case 'waiting':
     case 'failing_rooms':
+    case 'overloaded':
     case 'flapping':
       return null;
     case 'clock': {

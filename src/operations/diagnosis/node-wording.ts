@@ -1,5 +1,5 @@
 /** The title and the remedy of the nodes' reports that are not mistakes in a configuration. */
-import { FAILING_ROOMS_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
+import { FAILING_ROOMS_ADVICE, OVERLOAD_ADVICE, waitingText } from '../../inspect/diagnosis.ts';
 import { flappingAdvice, lossesText } from '../../inspect/flapping.ts';
 import { RECENT_MINUTES } from '../../inspect/service-reports.ts';
 import type { NodeFinding } from './node-findings.ts';
@@ -21,6 +21,14 @@ export function nodeWording(found: NodeFinding, { nameOf }: Audience): Wording |
         title: `${nameOf(found.node)}: rooms whose delayed transition keeps throwing: ${count}`,
         evidence: [`such as ${room}: ${error}`],
         remedy: `${FAILING_ROOMS_ADVICE}.`,
+      };
+    }
+    case 'overloaded': {
+      const { count, latest, agoMs } = found.refusedAsks;
+      return {
+        title: `${nameOf(found.node)}: asks that an overload has recently refused: ${count}`,
+        evidence: [`the latest was one to ${latest}, ${Math.round(agoMs / 1_000)} s ago`],
+        remedy: `${OVERLOAD_ADVICE}.`,
       };
     }
     case 'flapping': {

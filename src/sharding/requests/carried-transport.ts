@@ -110,7 +110,7 @@ export class CarriedTransport implements Transport {
     const maxPending = limitOption(options, 'maxPendingRequests', SHARDING, MAX_PENDING);
     this.#requester = new Requester(carrier, clock, maxPending);
     this.#report = onOutcome ? safeListener('onOutcome', onOutcome) : null;
-    this.#responder = new Responder(clock, this.#report, {
+    const limits = {
       maxConcurrentHandlers: limitOption(options, 'maxConcurrentHandlers', SHARDING),
       maxConcurrentPerShard: limitOption(options, 'maxConcurrentPerShard', SHARDING),
       maxWaitingRequests: limitOption(options, 'maxWaitingRequests', SHARDING),
@@ -118,7 +118,8 @@ export class CarriedTransport implements Transport {
       pausesSenders: carrier.pausesSenders === true,
       maxWaitingBytes: limitOption(options, 'maxWaitingBytes', SHARDING),
       handlerTimeoutMs: timeOption(options, 'handlerTimeoutMs', SHARDING),
-    });
+    };
+    this.#responder = new Responder(clock, this.#report, limits, carrier.line);
     carrier.open(
       (exchange, answer) => this.#requester.answered(exchange, answer),
       (failure, shard) => {

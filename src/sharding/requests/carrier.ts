@@ -5,6 +5,7 @@
 import type { Inspect } from '../../actors/running/launch.ts';
 import type { ShardingError } from '../../errors/sharding.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
+import type { WorkLine } from '../../load/work-line.ts';
 import type { Probe } from '../../ports.ts';
 import { type WireFailure, writeFailure } from '../envelope/failure.ts';
 import type { Headers } from '../envelope/headers.ts';
@@ -98,6 +99,8 @@ export interface Carrier {
   readonly inventory?: Inventory | null;
   /** Measures requests, and follows their traces. Null or missing without telemetry. */
   readonly probe?: Probe | null;
+  /** The line in which the carrier's messages may wait for the thread. @internal */
+  readonly line?: WorkLine;
   /** Whether `notify` throws on its senders while many messages wait here. @internal */
   readonly pausesSenders?: boolean;
   /** Called once, before every other method. */

@@ -58,7 +58,7 @@ export class Requester {
     this.#carrier = carrier;
     this.#clock = clock;
     this.#maxPending = maxPending;
-    this.#deadlines = new Deadlines(clock, (now) => this.#expire(now));
+    this.#deadlines = new Deadlines(clock, (now) => this.#expire(now), carrier.line);
   }
 
   get pending(): number {

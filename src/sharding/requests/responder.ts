@@ -7,6 +7,7 @@ import {
   ShardOverloadedError,
   TransportClosedError,
 } from '../../errors/sharding.ts';
+import type { WorkLine } from '../../load/work-line.ts';
 import type { Clock } from '../../ports.ts';
 import { Envelope } from '../envelope/envelope.ts';
 import { Call, type CallHost, type ReportOutcome } from './call.ts';
@@ -32,12 +33,17 @@ export class Responder implements CallHost {
   #isStoppingTimer = false;
   #onCallFinished: () => void = () => {};
 
-  constructor(clock: Clock, report: ReportOutcome | null, limits: ResponderLimits) {
+  constructor(
+    clock: Clock,
+    report: ReportOutcome | null,
+    limits: ResponderLimits,
+    line?: WorkLine,
+  ) {
     this.clock = clock;
     this.report = report;
     this.handlerTimeoutMs = limits.handlerTimeoutMs;
     this.slots = new Slots(limits, (run) => clock.endOfTurn(run));
-    this.deadlines = new Deadlines(clock, (now) => this.#expire(now));
+    this.deadlines = new Deadlines(clock, (now) => this.#expire(now), line);
   }
 
   /** True when `context` belongs to an unfinished handler of this responder. */

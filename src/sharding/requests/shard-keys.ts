@@ -4,6 +4,7 @@ import type { KeyMailbox } from '../../actors/moving/departures.ts';
 import type { SavedState, StateCodec } from '../../actors/moving/state-codec.ts';
 import type { WarningCode } from '../../inspect/warning-codes.ts';
 import { MOVES } from '../../limits/moves.ts';
+import type { WorkLine } from '../../load/work-line.ts';
 import type { Clock } from '../../ports.ts';
 
 /** Some keys of a shard. Null stands for all of them. */
@@ -32,6 +33,7 @@ export interface HeldKey {
 /** Carries the states of rooms, or of an `actorHandler` with `handOver`, to their next owner. */
 export interface StateCarrier<TSubscription> {
   readonly clock: Clock;
+  readonly line: WorkLine;
   readonly codec: StateCodec;
   /** Returns false if another handler already receives the states of this transport. */
   register(adopter: StateAdopter<TSubscription>): boolean;

@@ -1,5 +1,6 @@
 import type { Inspect } from '../../actors/running/launch.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
+import type { WorkLine } from '../../load/work-line.ts';
 import { onAbort } from '../../support/on-abort.ts';
 import { safeListener } from './options.ts';
 import { ShardKeys, type StateAdopter, type StateCarrier } from './shard-keys.ts';
@@ -7,7 +8,7 @@ import type { SubscribeOptions, Subscription } from './transport.ts';
 
 export type Adopter = StateAdopter<ShardSubscription>;
 
-type Observers = Partial<Pick<ShardSubscription, 'inspect' | 'inventory'>>;
+type Observers = Partial<Pick<ShardSubscription, 'inspect' | 'inventory' | 'line'>>;
 
 /** A handler's subscription to a shard. Either side may end it, even before it is confirmed. */
 export class ShardSubscription implements Subscription {
@@ -15,6 +16,8 @@ export class ShardSubscription implements Subscription {
   /** The inspector for the machines that the handler starts, or null. */
   readonly inspect: Inspect | null;
   readonly inventory: Inventory | null;
+  /** The line of the node, if the carrier belongs to one. */
+  readonly line: WorkLine | undefined;
   readonly keys = new ShardKeys();
   /** Set if the shard is assigned automatically. The carrier then closes `keys`. */
   carrier: StateCarrier<ShardSubscription> | null = null;
@@ -31,13 +34,14 @@ export class ShardSubscription implements Subscription {
 
   constructor(
     shard: number,
-    { inspect = null, inventory = null }: Observers,
+    { inspect = null, inventory = null, line }: Observers,
     options: SubscribeOptions,
     over: () => void,
   ) {
     this.shard = shard;
     this.inspect = inspect;
     this.inventory = inventory;
+    this.line = line;
     this.#options = options;
     this.ended = new Promise((resolve) => {
       this.#onEnded = () => {

@@ -4,6 +4,7 @@ import { LocalCluster } from '../../api/cluster.ts';
 import type { ClusterPorts } from '../../api/config/cluster-ports.ts';
 import type { ClusterConfig } from '../../api/config/config.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
+import { WorkLine } from '../../load/work-line.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStore, Network } from '../../ports.ts';
 import { createCounters } from '../../system/counters.ts';
@@ -266,7 +267,10 @@ export class SimulatedMachine implements SimulatedNode {
 
   #createCluster(run: SimulatedRun, source: SeededRandom): void {
     const defaults = this.#ports(run, source);
-    const cluster = new LocalCluster({ ...defaults, ...this.#host.replacements(this, defaults) });
+    const ports = { ...defaults, ...this.#host.replacements(this, defaults) };
+    // The line must use the node's clock, also if a test has replaced that.
+    const line = ports.clock === defaults.clock ? ports.line : new WorkLine(ports.clock);
+    const cluster = new LocalCluster({ ...ports, line });
     run.cluster = cluster;
     cluster.onStatusChange((status) => {
       this.#isLeaving = false;
@@ -301,6 +305,7 @@ export class SimulatedMachine implements SimulatedNode {
     return {
       actors: new Actors(),
       clock,
+      line: new WorkLine(clock),
       random: source,
       keys: simulatedKeys(source.fork('keys')),
       resolver: this.#host.network.resolver(this.#host.hosts, clock),

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { Sender } from '../../../src/actors/association/reply-to.ts';
 import { ServerActor } from '../../../src/actors/running/server-actor.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
+import { systemClock } from '../../../src/system/clock.ts';
 import { measure } from '../../support/timing.ts';
 
 const WAITING = 200_000;
@@ -20,6 +21,7 @@ it('a server actor handles a mailbox of 200,000 messages in order, and the time 
     },
     WAITING,
     { ended: () => {}, threw: () => {}, deadLetter: () => {} },
+    { clock: systemClock, line: undefined },
   );
   for (let number = 0; number < WAITING; number += 1) server.receive(number, from);
   const startedAt = performance.now();

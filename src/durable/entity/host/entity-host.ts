@@ -4,6 +4,7 @@ import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { Inspect } from '../../../actors/running/launch.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Inventory } from '../../../inventory/inventory.ts';
+import type { WorkLine } from '../../../load/work-line.ts';
 import type { NodeId } from '../../../membership/node-id.ts';
 import type { Counters, Random } from '../../../ports.ts';
 import type { MachineObserver } from '../../executor/logic/effects.ts';
@@ -38,6 +39,8 @@ export interface EntityHost extends ExpiryHost {
   readonly store: StoreSession;
   readonly simulation: SimulationHooks | undefined;
   readonly observer?: MachineObserver;
+  /** Undefined outside a node, where all work runs at once. */
+  readonly line?: WorkLine;
   readonly random: Random;
   readonly counters: Counters;
   readonly form: RecordForm;
@@ -57,6 +60,8 @@ export interface EntityHost extends ExpiryHost {
         holds(type: string, storedAt: number | undefined, shard: number): boolean;
       }
     | undefined;
+  /** Whether this node has renewed its lease so recently that no other node can take over yet. */
+  holdsLease?(): boolean;
   refTo(kind: string, key: string): EntityRef;
   /** Sends a command to an entity on any node, and resolves to its reply. */
   manage?(kind: string, key: string, command: AdminCommand): Promise<unknown>;

@@ -10,6 +10,7 @@ import type { Association } from '../../../actors/association/association.ts';
 import { Deadlines } from '../../../actors/association/deadlines.ts';
 import { copyOfBytes } from '../../../codec/byte-strings.ts';
 import { MOVES } from '../../../limits/moves.ts';
+import type { WorkLine } from '../../../load/work-line.ts';
 import type { Clock } from '../../../ports.ts';
 import type { RequestFrame } from '../../requests/carrier.ts';
 import { isSameTarget, type Target } from './frames.ts';
@@ -25,6 +26,7 @@ const MAX_RETRIES = MOVES.holdMs / RETRY_MS;
 
 export interface ReroutingHost {
   readonly clock: Clock;
+  readonly line?: WorkLine | undefined;
   readonly routes: Routes;
   /** Whether a shard without a route should have one soon. */
   expectsOwner(shard: number): boolean;
@@ -55,7 +57,7 @@ export class Rerouting {
     this.#host = host;
     this.#returned = new HeldFrames(host.clock);
     this.#later = new HeldFrames(host.clock);
-    this.#deadlines = new Deadlines(host.clock, () => this.#advanceAll());
+    this.#deadlines = new Deadlines(host.clock, () => this.#advanceAll(), host.line);
   }
 
   /** Whether requests are held, or a former owner may still return some. */

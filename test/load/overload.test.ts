@@ -7,7 +7,7 @@ import {
   NO_LOAD,
   sliceLeftMs,
   sliceMs,
-} from '../../src/services/overload.ts';
+} from '../../src/load/overload.ts';
 
 const call = (readAt: number, timeoutMs = 1_000) => ({ readAt, timeoutMs });
 const missed = (...readAt: number[]) =>

@@ -11,7 +11,7 @@ export interface TimedCall {
   readonly timeoutMs: number;
 }
 
-/** What is known about the load of one method of a replica. */
+/** What is known about the load of one method of a replica, or of what a gauge watches. */
 export interface Load {
   /**
    * The misses since the last prompt start: when the first was read, and the last one's timeout.
@@ -96,6 +96,6 @@ export function sliceMs(pauseMs: number): number {
  * How long a slice may continue from the start of this call. The reply leaves only at the end of
  * the slice, and further calls age unseen until then, so the time must be short beside the timeout.
  */
-export function sliceLeftMs({ timeoutMs }: TimedCall): number {
+export function sliceLeftMs({ timeoutMs }: Pick<TimedCall, 'timeoutMs'>): number {
   return Math.max(SERVICES.sliceMs, SERVICES.maxSliceShare * timeoutMs);
 }

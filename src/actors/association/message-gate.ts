@@ -1,0 +1,131 @@
+/**
+ * Stands between the records of a peer and its association. It passes each message on at once, or
+ * else lets it wait in the work line.
+ *
+ * Only a message that may run the application's code has to fit into a time slice. The others wait
+ * only behind earlier messages, so that nothing overtakes a message that has been read.
+ */
+import { lengthOf } from '../../codec/bytes.ts';
+import { MalformedError } from '../../codec/malformed.ts';
+import type { Reader } from '../../codec/reader.ts';
+import { LINE } from '../../limits/line.ts';
+import type { Limits } from '../../limits.ts';
+import { LANE } from '../../load/lanes.ts';
+import type { WorkLine } from '../../load/work-line.ts';
+import type { Bytes } from '../../ports.ts';
+import { type DataSink, readData, SYSTEM_ACTOR } from '../../wire/data.ts';
+import type { ActorTable } from './actor-table.ts';
+
+/** What the gates of one node share. */
+export interface GateHost {
+  readonly line: WorkLine;
+  readonly table: Pick<ActorTable, 'get'>;
+  readonly limits: Pick<Limits, 'maxDataQueueBytes'>;
+  readonly reporter: { bug(error: unknown): void };
+  /** The number of messages to this node that wait in the line, which other nodes may share. */
+  waitingMessages: number;
+}
+
+/** The association behind a gate. */
+interface Receiver extends Required<Omit<DataSink, 'asked'>> {
+  acceptsAsk(target: number, ask: number): boolean;
+  asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean]): void;
+  readonly rejectLink: (() => void) | null;
+}
+
+export class MessageGate implements DataSink {
+  readonly #to: Receiver;
+  readonly #reader: Reader;
+  readonly #host: GateHost;
+  readonly #line: WorkLine;
+  /** The bytes of the present record that no waiting message accounts for yet. */
+  #uncountedBytes = 0;
+
+  constructor(to: Receiver, reader: Reader, host: GateHost) {
+    this.#to = to;
+    this.#reader = reader;
+    this.#host = host;
+    this.#line = host.line;
+  }
+
+  /** Dispatches the messages of a record. Returns null, or why the record is malformed. */
+  receive(body: Bytes): string | null {
+    this.#line.beginRecord();
+    this.#uncountedBytes = lengthOf(body);
+    return readData(body, this.#reader, this);
+  }
+
+  get isClosed(): boolean {
+    return this.#to.isClosed;
+  }
+
+  sent(target: number, payload: unknown, bytes: number): void {
+    const runsCode = target !== SYSTEM_ACTOR || (Array.isArray(payload) && payload[0] === 'topic');
+    if (this.#admits(runsCode)) this.#to.sent(target, payload, bytes);
+    else this.#wait(this.#to.sent, target, payload, bytes);
+  }
+
+  asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void {
+    // A stop tells the peer which asks it has accepted, and those include the waiting ones.
+    const isAccepted = this.#to.acceptsAsk(target, ask);
+    // The calls of services run in the slices of a line of their own.
+    const runsCode = target !== SYSTEM_ACTOR && !this.#host.table.get(target)?.measuresAsks;
+    if (this.#admits(runsCode)) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted);
+    else this.#wait(this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
+  }
+
+  replied(ask: number, payload: unknown): void {
+    if (this.#line.hasMessages) this.#wait(this.#to.replied, ask, payload);
+    else this.#to.replied(ask, payload);
+  }
+
+  failed(ask: number, payload: unknown): void {
+    if (this.#line.hasMessages) this.#wait(this.#to.failed, ask, payload);
+    else this.#to.failed(ask, payload);
+  }
+
+  cancelled(ask: number): void {
+    if (this.#line.hasMessages) this.#wait(this.#to.cancelled, ask);
+    else this.#to.cancelled(ask);
+  }
+
+  unreadable(code: number, target: number, ask: number, error: Error): void {
+    if (this.#line.hasMessages) this.#wait(this.#to.unreadable, code, target, ask, error);
+    else this.#to.unreadable(code, target, ask, error);
+  }
+
+  tallied(count: number): void {
+    if (this.#line.hasMessages) this.#wait(this.#to.tallied, count);
+    else this.#to.tallied(count);
+  }
+
+  handled(): void {
+    this.#to.handled();
+  }
+
+  #admits(runsCode: boolean): boolean {
+    return runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
+  }
+
+  /** Takes a method and its arguments, because a closure would slow down the other messages too. */
+  #wait<TArgs extends unknown[]>(method: (...args: TArgs) => void, ...args: TArgs): void {
+    const [to, host, line] = [this.#to, this.#host, this.#line];
+    const run = () => {
+      host.waitingMessages -= 1;
+      try {
+        if (!to.isClosed) method.apply(to, args);
+      } catch (error) {
+        if (error instanceof MalformedError && to.rejectLink) to.rejectLink();
+        else host.reporter.bug(error);
+      }
+      to.handled();
+    };
+    const bytes = this.#uncountedBytes - this.#reader.unreadBytes();
+    this.#uncountedBytes -= bytes;
+    host.waitingMessages += 1;
+    line.add(LANE.messages, run, bytes + LINE.messageBytes);
+    // A full line drops nothing. Its oldest messages run now, so that TCP holds further ones back.
+    const maxBytes = LINE.queuesPerLine * host.limits.maxDataQueueBytes;
+    line.runMessagesWhile(() => line.bytes > maxBytes);
+  }
+}

@@ -1,0 +1,241 @@
+/**
+ * Runs the application's code in time slices, so that heartbeats, lease renewals, probes and
+ * signals get the thread between them. The nodes that share a thread share one line.
+ *
+ * Work starts at once while a slice lasts. Later work waits in its lane, and the line then
+ * alternates between a pause, in which the event loop polls, and a slice that the lanes share
+ * equally. These invariants hold:
+ *
+ * - The work of one lane starts in the order in which it has arrived.
+ * - The line never drops work, and a further slice is planned whenever work waits.
+ * - Work that has waited runs without an async context.
+ *
+ * No time passes during the handlers of a simulation, so work hardly ever waits there.
+ */
+import { LINE } from '../limits/line.ts';
+import type { Clock } from '../ports.ts';
+import { Fifo } from '../support/fifo.ts';
+import { atEndOfPoll } from '../support/planned.ts';
+import { runWithoutContext } from '../system/no-context.ts';
+import { DelayTimers } from './delay-timers.ts';
+import { LANE, type Lane } from './lanes.ts';
+import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';
+import { type Receiver, ThreadGauge } from './thread-gauge.ts';
+
+/** When some work has arrived: by the monotonic clock, and by the `busyMs` of the gauge. */
+export interface Arrival {
+  readonly at: number;
+  readonly busyMs: number;
+}
+
+interface Task extends Arrival {
+  readonly run: () => void;
+  readonly bytes: number;
+}
+
+export class WorkLine {
+  readonly gauge = new ThreadGauge();
+  readonly timers: DelayTimers = new DelayTimers(this);
+  /** The size of the waiting messages. */
+  bytes = 0;
+  readonly #clock: Clock;
+  readonly #messages = new Fifo<Task>();
+  readonly #lanes = [this.#messages, new Fifo<Task>(), new Fifo<Task>(), new Fifo<Task>()] as const;
+  /** The task that runs, or null outside the tasks that have waited. */
+  #current: Task | null = null;
+  /** The last reading of the clock. */
+  #now = 0;
+  /** When the last work that was measured has ended. */
+  #workedAt = 0;
+  /** When the present slice ends, or the share of the lane that runs. */
+  #sliceEndsAt = Number.NEGATIVE_INFINITY;
+  /** Whether the event loop has polled since `admits` last began a slice. */
+  #hasPolled = true;
+  /** Whether a slice for waiting work is planned, or is running. */
+  #isSlicing = false;
+  /** The number of messages that `admitsMessage` still admits without reading the clock. */
+  #uncheckedCount = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  // ---- starting work ----------------------------------------------------------------------------
+
+  /** Whether work may start at once. Otherwise the caller must pass it to `add`. */
+  admits(lane: Lane): boolean {
+    const now = this.#clock.now();
+    this.#now = now;
+    // After a miss all work goes through the line, because only there is all of it measured.
+    if (this.#lanes[lane].length > 0 || this.gauge.missedMs !== null) return false;
+    if (now < this.#sliceEndsAt) return true;
+    if (this.#isSlicing || !this.#hasPolled) return false;
+    this.#sliceEndsAt = now + LINE.sliceMs;
+    this.#hasPolled = false;
+    atEndOfPoll(this.#clock, this.#polled);
+    return true;
+  }
+
+  readonly #polled = (): void => {
+    this.#hasPolled = true;
+  };
+
+  /**
+   * As `admits`, for a message. Reading the clock is a notable part of the cost of a small ask, so
+   * after a quick message the next few of the same record start unchecked.
+   */
+  admitsMessage(): boolean {
+    this.#uncheckedCount -= 1;
+    if (this.#uncheckedCount >= 0) return true;
+    const before = this.#now;
+    const isAdmitted = this.admits(LANE.messages);
+    const wasQuick = this.#now - before < LINE.quickCheckMs;
+    this.#uncheckedCount = isAdmitted && wasQuick ? LINE.uncheckedMessages : 0;
+    return isAdmitted;
+  }
+
+  /** Makes the next message read the clock, because any time may have passed since the last. */
+  beginRecord(): void {
+    this.#uncheckedCount = 0;
+  }
+
+  /** Runs work right after `admits` has admitted it, or as part of a task, and counts its time. */
+  measure<T>(run: () => T): T {
+    if (this.#current) return run();
+    const since = this.#now;
+    try {
+      return run();
+    } finally {
+      this.#count(since);
+    }
+  }
+
+  /** Lets work wait in a lane. What `run` throws is an uncaught exception, as in a timer. */
+  add(lane: Lane, run: () => void, bytes = 0): void {
+    const at = this.#clock.now();
+    this.#uncheckedCount = 0;
+    this.bytes += bytes;
+    this.#lanes[lane].push({ run, bytes, at, busyMs: this.gauge.busyMs });
+    if (this.#isSlicing) return;
+    this.gauge.idled(at - this.#workedAt);
+    this.#pause(at);
+  }
+
+  /** Whether work that can be divided should let its rest wait. */
+  get isSpent(): boolean {
+    return this.#clock.now() >= this.#sliceEndsAt;
+  }
+
+  // ---- the order of messages --------------------------------------------------------------------
+
+  get hasMessages(): boolean {
+    return this.#messages.length > 0;
+  }
+
+  /** Calls `run` after the messages that have been read so far, or at once if none waits. */
+  afterMessages(run: () => void): void {
+    if (this.hasMessages) this.add(LANE.messages, run);
+    else run();
+  }
+
+  /** Runs the oldest messages now, without a pause, for as long as `isDue` holds. */
+  runMessagesWhile(isDue: () => boolean): void {
+    while (this.hasMessages && isDue()) {
+      this.#now = this.#clock.now();
+      this.#runNext(this.#messages);
+    }
+  }
+
+  /** Whether anything waits that a stop has to run. Other effects are stored, and can move. */
+  get hasBacklog(): boolean {
+    return this.#lanes.some((lane, index) => index !== LANE.effects && lane.length > 0);
+  }
+
+  /** Calls `run` after the waiting messages, and after the turns that follow from them. */
+  afterBacklog(run: () => void): void {
+    const pass = (lane: Lane, next: () => void) => () =>
+      // An entity asks for its turn at the end of the tick in which it has got a message.
+      this.add(lane, () => this.#clock.endOfTurn(next));
+    pass(LANE.messages, pass(LANE.asks, pass(LANE.transitions, run)))();
+  }
+
+  // ---- the ask in the message that is being dispatched ------------------------------------------
+
+  /** Whether the message has waited in the line. Only then can its ask meet an obstacle. */
+  get hasWaited(): boolean {
+    return this.#current !== null;
+  }
+
+  /** When the message was read. */
+  get arrival(): Arrival {
+    return this.#current ?? { at: this.#clock.now(), busyMs: this.gauge.busyMs };
+  }
+
+  /** Why the ask must not start, or null. Pass no receiver if it makes its own refusals. */
+  obstacleOf(timeoutMs: number, receiver: Receiver | null): 'timeout' | 'overloaded' | null {
+    const task = this.#current;
+    if (task === null) return null;
+    const ask: TimedCall = { readAt: task.busyMs, timeoutMs };
+    if (this.#now - task.at >= timeoutMs) {
+      this.gauge.expired(ask, this.#now);
+      return 'timeout';
+    }
+    if (receiver !== null && this.gauge.refuses(ask, receiver)) return 'overloaded';
+    // The reply leaves only at the end of the slice, which must therefore come soon enough.
+    this.#sliceEndsAt = Math.min(this.#sliceEndsAt, this.#now + sliceLeftMs(ask));
+    return null;
+  }
+
+  // ---- the slices of waiting work ---------------------------------------------------------------
+
+  #pause(pausedAt: number): void {
+    this.#isSlicing = true;
+    atEndOfPoll(this.#clock, () => this.#runSlice(pausedAt));
+  }
+
+  #runSlice(pausedAt: number): void {
+    this.#now = this.#clock.now();
+    const lanes = this.#lanes.filter(({ length }) => length > 0);
+    const shareMs = this.#sliceMsAfter(this.#now - pausedAt) / lanes.length;
+    try {
+      for (const lane of lanes) {
+        this.#sliceEndsAt = this.#now + shareMs;
+        while (lane.length > 0 && this.#now < this.#sliceEndsAt) this.#runNext(lane);
+      }
+    } finally {
+      // A slice that was used up is followed by a pause, even if no work waits any more.
+      const isSpent = lanes.length > 0 && this.#now >= this.#sliceEndsAt;
+      if (isSpent || this.#lanes.some(({ length }) => length > 0)) this.#pause(this.#now);
+      else this.#isSlicing = false;
+      this.#workedAt = this.#now;
+    }
+  }
+
+  #sliceMsAfter(pauseMs: number): number {
+    const wantedMs = Math.max(LINE.sliceMs, sliceMs(pauseMs));
+    const timeoutMs = this.gauge.missedMs;
+    // An answer may need several trips to the store, and each of them waits for a slice to end.
+    return timeoutMs === null ? wantedMs : Math.min(wantedMs, sliceLeftMs({ timeoutMs }) / 2);
+  }
+
+  #runNext(lane: Fifo<Task>): void {
+    const task = lane.shift();
+    if (task === undefined) return;
+    // A task may stop its node, which runs the remaining messages from within that task.
+    const [outer, since] = [this.#current, this.#now];
+    this.bytes -= task.bytes;
+    this.#current = task;
+    try {
+      runWithoutContext(task.run);
+    } finally {
+      this.#current = outer;
+      this.#count(since);
+    }
+  }
+
+  #count(since: number): void {
+    this.#now = this.#clock.now();
+    this.#workedAt = this.#now;
+    this.gauge.worked(this.#now - since);
+  }
+}

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { nodeNotes } from '../../../src/cli/inspect/joining.ts';
 import { RELEASE } from '../../../src/inspect/diagnosis.ts';
 import { nodeFinding } from '../../../src/operations/diagnosis/mistakes.ts';
 import { nodeFindingsIn } from '../../../src/operations/diagnosis/node-findings.ts';
+import { examine } from '../../../src/operations/inventory/examined.ts';
 
 const QUIET = {
   hungPermits: [],
@@ -42,6 +44,22 @@ test('`doctor` reports nodes that run different releases', () => {
   const a = { id: 'a@h:1', release: '1.1.0', aheadMs: 0 };
   const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 0 };
   expect(found(a, b)).toEqual([['release', '1.0.0 and 1.1.0', 'a@h:1 has 1.1.0, b@h:1 has 1.0.0']]);
+});
+
+test('`doctor` names a node that has refused asks, with a receiver and the remedy', async () => {
+  const refusedAsks = { count: 12, latest: 'the actor #7', agoMs: 3_200 };
+  const answer = async () => ({ release: '3.0.0', wallMs: 0, refusedAsks });
+  const node = await examine('a@h:1', { wallNow: () => 0 }, answer);
+  expect(nodeNotes(node ? [node] : [])).toEqual([
+    {
+      lines: [
+        'a@h:1: asks that an overload has recently refused: 12',
+        '  the latest was one to the actor #7, 3 s ago',
+        '  Add nodes, spread the asks over more actors or keys, or make the handlers faster.',
+      ],
+      record: { trouble: 'overloaded', node: 'a@h:1', refusedAsks },
+    },
+  ]);
 });
 
 test('a node reports its package version', () => {

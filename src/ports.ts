@@ -37,6 +37,14 @@ export interface Clock {
   afterPoll(run: () => void): void;
   /** As `afterPoll`, but waits only for the end of the present or next I/O poll. @internal */
   endOfPoll?(run: () => void): void;
+  /** Lets a simulation check the object after each event of this clock. @internal */
+  watchInvariants?(owner: HasInvariants): void;
+}
+
+/** An object whose counters depend on each other. @internal */
+export interface HasInvariants {
+  /** Each statement that must hold between two events, and whether it does. */
+  invariants(): Readonly<Record<string, boolean>>;
 }
 
 export interface Random {

@@ -69,6 +69,7 @@ class Deploys {
       maxTraceLines: 1,
       onStart: (node) => this.#serve(node),
     });
+    this.#sim.clock.checksInvariants = true;
     slowDown(this.#sim, links);
     this.#note(JSON.stringify(links));
   }

@@ -383,6 +383,7 @@ class Stage {
         for (const serve of this.#acts) process[serve]();
       },
     });
+    this.sim.clock.checksInvariants = true;
     if (this.links) slowDown(this.sim, this.links);
     if (designs.some(({ hasSteps }) => hasSteps)) {
       const processOf = (node) => this.processes.get(node).name;

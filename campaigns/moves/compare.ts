@@ -80,6 +80,7 @@ export async function compare(subjects: readonly Subject[], slowSeed?: number) {
     network: links?.network ?? { latencyMs: { min: 1, max: 1 } },
     maxTraceLines: 1,
   });
+  sim.clock.checksInvariants = true;
   if (links) slowDown(sim, links);
   const { clock } = sim;
   const result = { differences: [] as string[], comparisons: 0, cutShort: 0 };

@@ -77,7 +77,7 @@
 //   W5   A waiting node warns once, after ten seconds, and `stop` ends the wait.
 //
 // Unexpected behavior:
-//   S0   The simulation neither throws nor hangs.
+//   S0   The simulation neither throws nor hangs, and the `invariants` of each class hold.
 //   S1   A node's status changes only in the allowed order.
 //   S2   No observer throws, and no node warns of an internal error or of a failure.
 //   S3   No node reports a conflict between two live nodes with the same id.

@@ -62,6 +62,7 @@ export class World {
       },
       onStart: (simulated) => this.#launch(simulated),
     });
+    this.sim.clock.checksInvariants = true;
     this.slowDown();
     this.sim.store.onCommit(({ values }) => this.diary.feed.push(values));
     countStoreCalls(this, deletionJudge(this));

@@ -50,6 +50,16 @@ export class Slots {
     this.#free = size;
   }
 
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    const isQueued = this.queue.first !== undefined;
+    return {
+      'no slot is released twice': this.#free <= this.size,
+      'no call waits beside a free slot': !isQueued || this.#free <= 0,
+      'only waiting calls count towards the bytes of the queue': isQueued === this.queue.bytes > 0,
+    };
+  }
+
   take(): boolean {
     if (this.#free <= 0) return false;
     this.#free -= 1;

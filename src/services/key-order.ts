@@ -10,6 +10,7 @@ import { SERVICES } from '../limits/services.ts';
 import { FIXED } from '../limits.ts';
 import type { Timer } from '../ports.ts';
 import { onAbort } from '../support/on-abort.ts';
+import { sumOf } from '../support/sum-of.ts';
 
 /** Asks a replica whether this node's calls there have started, up to the send `lastSend`. */
 interface Question {
@@ -63,6 +64,24 @@ export class KeyOrder {
 
   private constructor(node: ActorNode) {
     this.node = node;
+    node.ports.clock.watchInvariants?.(this);
+  }
+
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    const keys = [...this.keys.values()];
+    const waitingOf = ({ waiting }: KeyCalls) => sumOf(waiting.values(), ({ length }) => length);
+    const pendingOf = ({ sent }: KeyCalls) => sumOf(sent, ({ pending }) => pending.size);
+    return {
+      'waitingCount is the number of waiting calls': this.waitingCount === sumOf(keys, waitingOf),
+      'a key counts each of its waiting and pending calls': keys.every(
+        (calls) => calls.count >= Math.max(1, waitingOf(calls) + pendingOf(calls)),
+      ),
+      'a key lists only the replicas with its pending calls': keys.every(({ sent }) =>
+        sent.values().every(({ pending }) => pending.size > 0),
+      ),
+      'each ungrouped call knows its index': this.#ungrouped.every(({ index }, at) => index === at),
+    };
   }
 
   static of(node: ActorNode, service: string): KeyOrder {

@@ -104,6 +104,7 @@ export async function serve(
     if (!present) actor.stop();
     throw new NameError(name, 'full');
   }
+  for (const each of new Set(slots.values())) node.ports.clock.watchInvariants?.(each);
   actor.replace(methods, slots, waits);
   node.replicas.set(name, actor);
   const replica = new ServiceReplica(actor);

@@ -68,6 +68,7 @@ export class CheckedCluster implements Scene {
     this.#agreement = new Agreement(this);
     this.members = Array.from({ length: plan.nodes }, (_, index) => new Member(index, plan));
     this.sim = this.#simulation();
+    this.sim.clock.checksInvariants = true;
     this.entities = new Entities(this, this.sim);
     this.climate = new Climate(this.sim, plan);
     this.executor = new PlanExecutor(this);

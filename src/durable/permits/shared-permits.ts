@@ -178,6 +178,26 @@ export class SharedPermits extends Permits {
     this.#id = randomId(host.random);
     this.#ledger = new StoredLedger(name, host);
     this.#alarm = new Alarm(host.clock, () => this.refresh());
+    host.clock.watchInvariants?.(this);
+  }
+
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    const entry = this.#entry;
+    const own = this.#ledger.lastSeen.members.find(({ id }) => id === this.#id);
+    const willSync = this.#syncing !== null || this.#isStopped;
+    return {
+      'no attempt both waits and holds a permit': !this.#held.keys().some((each) => each.isWaiting),
+      // A second set of options may lower `perNode` while attempts run.
+      'at most perNode attempts hold a permit':
+        this.#rules.size > 1 || this.#held.size <= this.#perNode,
+      'the ledger counts each permit of this node':
+        !own || !limitsConcurrency(own.rules) || this.#unrevoked.length <= heldBy(own),
+      'no permit is reused during a write': entry.phase !== 'unknown' || this.#turn === null,
+      'each change will be written': willSync || this.#pending === 'nothing',
+      'the ledger knows of the waiting attempts':
+        willSync || this.queue.size === 0 || entry.phase === 'stored',
+    };
   }
 
   protected get running(): Iterable<Ticket> {

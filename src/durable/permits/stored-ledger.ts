@@ -37,6 +37,8 @@ interface Copy {
 }
 
 export class StoredLedger {
+  /** The ledger that the store has last returned. It may be out of date, so no decision uses it. */
+  lastSeen = EMPTY_LEDGER;
   readonly #name: string;
   readonly #host: LedgerHost;
   #copy: Copy | null = null;
@@ -83,6 +85,7 @@ export class StoredLedger {
       sentAt,
       receivedAt,
     };
+    this.lastSeen = this.#copy.ledger;
     return this.#copy;
   }
 }

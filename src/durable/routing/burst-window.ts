@@ -17,6 +17,7 @@ import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { WorkLine } from '../../load/work-line.ts';
 import type { Clock } from '../../ports.ts';
+import { sumOf } from '../../support/sum-of.ts';
 import { atMost } from '../../support/timers.ts';
 import { BurstDeadline, type Progress, type Tick, Ticks } from './burst-deadline.ts';
 
@@ -128,6 +129,27 @@ export class BurstWindow {
     this.#clock = clock;
     this.#ticks = new Ticks(clock);
     this.#deadlines = new Deadlines(clock, (now) => this.#expire(now), line);
+    clock.watchInvariants?.(this);
+  }
+
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    const destinations = [...this.#destinations.values()];
+    const lanes = destinations.flatMap((destination) => [...destination.lanes.values()]);
+    const queued = sumOf(lanes, ({ bursts }) => sumOf(bursts.values(), ({ calls }) => calls.size));
+    return {
+      'a destination has one slot taken for each entity with calls in flight': destinations.every(
+        (each) => each.taken === sumOf(each.lanes.values(), ({ sent }) => sent.size),
+      ),
+      'each waiting call is in one lane':
+        queued === sumOf(this.#waiting.values(), ({ size }) => size),
+      'each waiting call counts as delayed': queued <= this.#delayed.size,
+      'each lane has a call in flight, or will be refilled': lanes.every(
+        ({ sent, willRefill }) => sent.size > 0 || willRefill,
+      ),
+      'a call that has ended does not count as delayed':
+        lanes.length > 0 || this.#delayed.size === 0,
+    };
   }
 
   /** Returns the deadline of a call that is made now. @throws InvalidArgumentError */

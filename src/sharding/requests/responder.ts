@@ -43,6 +43,7 @@ export class Responder implements CallHost {
     this.report = report;
     this.handlerTimeoutMs = limits.handlerTimeoutMs;
     this.slots = new Slots(limits, (run) => clock.endOfTurn(run));
+    clock.watchInvariants?.(this.slots);
     this.deadlines = new Deadlines(clock, (now) => this.#expire(now), line);
   }
 

@@ -2,6 +2,7 @@
  * Limits concurrent handlers. A slot is the permit to run one; other requests queue or are refused.
  */
 import { SHARDING } from '../../limits/sharding.ts';
+import { sumOf } from '../../support/sum-of.ts';
 
 export interface SlotLimits {
   /** Maximum number of concurrent handlers. `Infinity` means no limit. */
@@ -61,6 +62,26 @@ export class Slots<T extends Worker> {
     this.#limits = limits;
     this.#defer = defer;
     this.#shardSlots = new ShardSlots(limits.maxConcurrentPerShard);
+  }
+
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    const queued = [...this.waiting, ...this.parked];
+    const notifies = this.#limits.countsNotifies ? [] : queued.filter(({ isNotify }) => isNotify);
+    const next = this.#ready.size + this.#resuming.size;
+    return {
+      'the waiting and parked workers are counted':
+        this.#waitingBytes === sumOf(queued, ({ bytes }) => bytes) &&
+        this.#waitingNotifies === notifies.length,
+      'each ready worker waits, and each resuming one is parked':
+        this.#ready.isSubsetOf(this.waiting) && this.#resuming.isSubsetOf(this.parked),
+      'each parked worker has lent its slot, and only started ones have':
+        this.parked.size <= this.#lent && this.#lent <= this.working,
+      'the shards have one slot in use for each running, ready or resuming worker':
+        this.#limits.maxConcurrentPerShard === Number.POSITIVE_INFINITY ||
+        this.#shardSlots.used === this.working - this.#lent + next,
+      'no worker waits beside a free slot': next === 0 || this.#freeSlots() <= 0,
+    };
   }
 
   /** Returns false when the queue is full. */
@@ -237,6 +258,11 @@ class ShardSlots<T extends { readonly shard: number }> {
 
   constructor(max: number) {
     this.#max = max;
+  }
+
+  /** The slots in use, in all shards together. */
+  get used(): number {
+    return sumOf(this.#shards.values(), ({ used }) => used);
   }
 
   hasRoom(shard: number): boolean {

@@ -31,6 +31,13 @@ const START_WALL_MS = 1_767_225_600_000;
  */
 export class TestClock implements Clock {
   readonly machineStartedAt = 0;
+  /**
+   * Whether to check the invariants of a node's objects after each of its events. chartmesh's own
+   * simulations set it before they start a node.
+   *
+   * @internal
+   */
+  checksInvariants = false;
   #nowMs = 0;
   #wallMs: number;
   #order = 0;
@@ -137,6 +144,8 @@ export class TestClock implements Clock {
     // This runs before every event, so only an infinite or invalid number gets the full check.
     if (!Number.isFinite(untilMs)) assertValid('untilMs', LIMIT, untilMs);
     this.settle();
+    // Only now have the promises of the previous event settled.
+    if (this.checksInvariants) this.#latest?.checkInvariants();
     for (let next = this.#heap.peek(); next && next.atMs <= untilMs; next = this.#heap.peek()) {
       this.#heap.pop();
       if (!isWaiting(next)) continue;

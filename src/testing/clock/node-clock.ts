@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { Clock, Timer } from '../../ports.ts';
+import type { Clock, HasInvariants, Timer } from '../../ports.ts';
 import type { Due } from './event-heap.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
 
@@ -20,6 +20,7 @@ export interface ClockEvent extends Due {
 
 /** The members of `TestClock` that a node's clock uses. */
 interface SharedClock extends Pick<Clock, 'now' | 'wallNow' | 'clearTimeout'> {
+  readonly checksInvariants: boolean;
   schedule(fire: () => void, delayMs: number, kind: EventKind, node: NodeClock): Timer;
   queueTurn(run: () => void, node: NodeClock): void;
   release(event: ClockEvent): void;
@@ -50,6 +51,8 @@ export class NodeClock implements Clock {
   #unread = 0;
   #held: ClockEvent[] = [];
   #heldTurns: (() => void)[] = [];
+  /** The references are weak, because some simulations check what stays in memory. */
+  readonly #watched = new Set<WeakRef<HasInvariants>>();
 
   constructor(clock: SharedClock, wallOffsetMs: number, name: string) {
     this.#clock = clock;
@@ -179,6 +182,26 @@ export class NodeClock implements Clock {
   runTurn(run: () => void): void {
     if (this.#state === 'running') run();
     else if (this.#state === 'frozen') this.#heldTurns.push(run);
+  }
+
+  /** @internal */
+  watchInvariants(owner: HasInvariants): void {
+    if (this.#clock.checksInvariants) this.#watched.add(new WeakRef(owner));
+  }
+
+  /** Throws if an invariant of a watched object is broken. Used by `TestClock`. @internal */
+  checkInvariants(): void {
+    // A frozen node may be in the middle of a tick.
+    if (this.#state !== 'running') return;
+    for (const watched of this.#watched) {
+      const owner = watched.deref();
+      if (!owner) this.#watched.delete(watched);
+      const invariants = owner?.invariants();
+      for (const statement in invariants) {
+        if (!invariants[statement])
+          throw new Error(`broken invariant of ${owner?.constructor.name}: ${statement}`);
+      }
+    }
   }
 
   #schedule(fire: () => void, delayMs: number, kind: EventKind): Timer {

@@ -10,6 +10,7 @@ import { assign, createMachine } from 'xstate';
 
 const { DATABASE_URL, CHARTMESH_SECRET, EFFECTS } = process.env;
 const WORDS = 5;
+const PADDING = 'x'.repeat(10_000);
 
 const record = (effect, id) => appendFileSync(EFFECTS, `${effect} ${id}\n`);
 /** One in 50 calls, streams and jobs takes nearly the default timeout of a call. */
@@ -31,15 +32,20 @@ const send = async ({ input, signal }) => {
   record('job', input.id);
   await sleep(durationMs(input.id, 0), undefined, { signal });
 };
-const mails = entities(
-  Cluster,
-  defineKind({ name: 'mails', machine: sequence().step('send', send).done() }),
-);
+const archive = ({ input }) => record('archive', input.id);
+const mail = sequence().step('send', send).step('archive', archive).done();
+const mails = entities(Cluster, defineKind({ name: 'mails', machine: mail }));
+const inbox = createMachine({
+  on: { note: { actions: ({ event }) => record(event.effect, event.id) } },
+});
 const tables = rooms(Cluster, { name: 'tables', machine: tally });
 
 await Cluster.start({ store: postgresStore(DATABASE_URL), clusterSecret: CHARTMESH_SECRET });
 Cluster.actors.behaviors.register('ledger', tally);
 const ledger = await Cluster.actors.singleton('ledger', { handOver: true });
+Cluster.actors.behaviors.register('inbox', inbox);
+const inboxes = Cluster.actors.group('inboxes');
+await inboxes.join(await Cluster.actors.spawn('inbox'));
 await Cluster.actors.serve('shop', {
   async charge(id) {
     record('call', id);
@@ -53,6 +59,12 @@ await Cluster.actors.serve('shop', {
 const shop = Cluster.actors.service('shop');
 await Promise.all([mails.started, tables.list()]);
 
+/** The nodes that are not known to stop. A message to another one may become a dead letter. */
+let available = new Set();
+Cluster.availableNodes$.subscribe((nodes) => {
+  available = new Set([Cluster.getLocalNodeId(), ...nodes.map(({ id }) => id)]);
+});
+
 const routes = {
   open: (room) => tables.create(room).then(() => true),
   async order(room, text) {
@@ -63,6 +75,8 @@ const routes = {
       if (words === WORDS) record('stream', id);
     };
     await Promise.all([shop.ask('charge', id), read()]);
+    const open = inboxes.members.filter(({ nodeId }) => available.has(nodeId));
+    open[id % open.length].send({ type: 'note', effect: 'message', id });
     await tables.get(room).ask({ type: 'add', id });
     await ledger.ask({ type: 'add', id });
     await mails.create(`mail-${id}`, { id });
@@ -70,6 +84,13 @@ const routes = {
   },
   hang(node) {
     shop.ask('hang', null, { node: decodeURIComponent(node), timeoutMs: 60_000 }).catch(() => {});
+    return true;
+  },
+  /** Sends more than a socket takes at once, so that some messages still wait in this process. */
+  burst(node, first, count) {
+    const receiver = inboxes.members.find(({ nodeId }) => nodeId === decodeURIComponent(node));
+    for (let n = 0; n < Number(count); n += 1)
+      receiver.send({ type: 'note', effect: 'burst', id: Number(first) + n, text: PADDING });
     return true;
   },
   room: (room) => tables.get(room).ask({ type: 'read' }),

@@ -19,6 +19,8 @@ const GRACE_MS = 10_000;
 /** How long the load balancer keeps sending requests to a process after its signal. */
 const ROUTING_MS = 50;
 const DEADLINE_MS = 60_000;
+/** How many messages a peer sends to an actor of each process just before its signal. */
+const BURST = 500;
 
 const { count, rate } = readOptions({ count: whole(20), rate: whole(20), record: flag });
 const database = await PostgresServer.start();
@@ -64,6 +66,7 @@ async function start() {
 
 async function stop({ child, id }, hangs) {
   if (hangs) await get(`hang/${encodeURIComponent(id)}`, 1).then(() => sleep(200));
+  await get(`burst/${encodeURIComponent(id)}/${stops.length * BURST}/${BURST}`, 1);
   const ended = once(child, 'exit', { signal: AbortSignal.timeout(DEADLINE_MS) });
   const since = performance.now();
   child.kill('SIGTERM');
@@ -100,11 +103,13 @@ async function judge() {
     streams: recorded('stream'),
     'events of rooms': (await Promise.all(ROOMS.map((room) => get(`room/${room}`)))).flat(),
     'events of the singleton': await get('singleton'),
+    'messages to actors': recorded('message'),
     jobs: recorded('job'),
+    'second steps': recorded('archive'),
   };
-  const wrong = (ids) => {
+  const wrong = (ids, count = orders.length) => {
     const { size } = new Set(ids);
-    return orders.length - size + (ids.length - size);
+    return count - size + (ids.length - size);
   };
   const stopsWith = (isWrong) => stops.filter(isWrong).length;
   report({
@@ -115,6 +120,11 @@ async function judge() {
       exactly('failed requests', 0, failures.length),
       ...Object.entries(effects).map(([name, ids]) =>
         exactly(`lost or repeated ${name}`, 0, wrong(ids)),
+      ),
+      exactly(
+        'lost or repeated messages of bursts',
+        0,
+        wrong(recorded('burst'), stops.length * BURST),
       ),
       exactly('unfinished jobs', 0, orders.length - (await get('finished'))),
       exactly(
@@ -130,7 +140,7 @@ async function judge() {
       unjudged('the longest stop', Math.max(...stops.map(({ tookMs }) => tookMs)), 'ms'),
     ],
     notes: [
-      `${count} deploys of ${PROCESSES} processes, with ${orders.length} requests at ${rate} a second. In each deploy, one process has a call that hangs.`,
+      `${count} deploys of ${PROCESSES} processes, with ${orders.length} requests at ${rate} a second. In each deploy, one process has a call that hangs. Each process is sent ${BURST} messages just before its signal.`,
       ...failures.slice(0, 10),
     ],
   });

@@ -1,5 +1,7 @@
 // A replica and a caller of chartmesh, for the benchmark of overload.
-import { createCluster } from '../../dist/index.js';
+import { load } from '../support/build.mjs';
+
+const { createCluster } = await load('index.js');
 
 export async function start(name, ports, seeds, config = {}) {
   const cluster = createCluster();
@@ -26,4 +28,4 @@ export async function startCaller({ name, ports, replicas, options: { by } }, ti
   return () => service.ask('work');
 }
 
-export const isRefusal = ({ reason }) => reason === 'busy';
+export const isRefusal = ({ reason }) => reason === 'busy' || reason === 'overloaded';

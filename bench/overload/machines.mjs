@@ -1,17 +1,15 @@
-// An actor, a room and entities for the benchmark of overload, asked directly or through a service.
+// An actor, a room and entities for the benchmark of overload.
 import pg from 'pg';
 import { assign, createMachine } from 'xstate';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { reply } from '../../dist/machine.js';
-import { rooms } from '../../dist/rooms/index.js';
+import { defineKind, entities, load, postgresStore, reply } from '../support/build.mjs';
 import { start } from './chartmesh.mjs';
 import { METHODS } from './methods.mjs';
 
 export { isRefusal } from './chartmesh.mjs';
 
+const { rooms } = await load('rooms/index.js');
+
 const NAME = 'workers';
-/** Above one, so that the node has work while an entity waits for its commit. */
-const CONCURRENCY = 4;
 
 let longestWaitMs = 0;
 
@@ -35,7 +33,6 @@ const keyed = (keys, serve, find) => ({
   async host(cluster) {
     const served = serve(cluster);
     await Promise.all(keys.map((key) => served.create(key)));
-    return keys.map((key) => served.get(key));
   },
   refs(cluster) {
     const found = find(cluster, { name: NAME });
@@ -48,9 +45,7 @@ const TARGETS = {
   actor: {
     async host({ actors }) {
       actors.behaviors.register(NAME, machine);
-      const ref = await actors.spawn(NAME);
-      await actors.group(NAME).join(ref);
-      return [ref];
+      await actors.group(NAME).join(await actors.spawn(NAME));
     },
     refs: ({ actors }) => [actors.group(NAME)],
   },
@@ -59,32 +54,14 @@ const TARGETS = {
   '200 entities': keyed(keysOf(200), serveEntities, entities),
 };
 
+export async function startReplica({ name, ports, options: { target, postgres, schema } }) {
+  const config = postgres ? { store: postgresStore(new pg.Pool(postgres), { schema }) } : {};
+  await TARGETS[target].host(await start(name, ports, [], config));
+}
+
 /** Returns a function that asks each of the machines in turn. */
-function askerOf(refs, options) {
-  let count = 0;
-  return (sentAt) => refs[count++ % refs.length].ask({ type: 'work', sentAt }, options);
-}
-
-/** The first replica hosts the machines. With `front`, the last replica serves the service. */
-export async function startReplica({ name, ports, replicas, options }) {
-  const { target, front, postgres, schema } = options;
-  const index = replicas.indexOf(name);
-  const config =
-    index === 0 && postgres ? { store: postgresStore(new pg.Pool(postgres), { schema }) } : {};
-  const cluster = await start(name, ports, replicas.slice(0, index), config);
-  const refs = await TARGETS[target][index === 0 ? 'host' : 'refs'](cluster);
-  if (front && name === replicas.at(-1)) {
-    await cluster.actors.serve('front', { work: askerOf(refs) }, { concurrency: CONCURRENCY });
-  }
-}
-
 export async function startCaller({ name, ports, replicas, options }, timeoutMs) {
-  const cluster = await start(name, ports, replicas);
-  if (!options.front) {
-    const ask = askerOf(TARGETS[options.target].refs(cluster), { timeoutMs });
-    return () => ask(Date.now());
-  }
-  const service = cluster.actors.service('front', { timeoutMs });
-  await service.waitFor('work');
-  return () => service.ask('work', Date.now());
+  const refs = TARGETS[options.target].refs(await start(name, ports, replicas));
+  let count = 0;
+  return () => refs[count++ % refs.length].ask({ type: 'work', sentAt: Date.now() }, { timeoutMs });
 }

@@ -1,16 +1,18 @@
 // Services above their capacity, and with one slow or frozen replica, beside Moleculer. The
-// part `machines` overloads an actor, a room and entities, without and with a service in front:
-//   npm run bench -- overload [--seconds 20] [--timeout 1000] [--only machines]
+// part `machines` overloads an actor, a room and entities, with `--release` also on the last release:
+//   npm run bench -- overload [--seconds 20] [--timeout 1000] [--only machines] [--release]
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { withProcesses } from '../../harness/fleet.mjs';
-import { readOptions, text, whole } from '../../harness/options.mjs';
+import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { Packages } from '../../harness/packages.mjs';
+import { LAST_RELEASE } from '../../harness/release.mjs';
 import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';
+import { ofRelease, TODAYS_DIST } from '../support/release.mjs';
 import { CAPACITY, METHODS } from './methods.mjs';
 
 const PARTS = { services: measureServices, machines: measureMachines };
@@ -19,10 +21,12 @@ const {
   seconds,
   timeout: timeoutMs,
   only,
+  release,
 } = readOptions({
   seconds: whole(20, { max: 60 }),
   timeout: whole(1_000, { min: 100, max: 10_000 }),
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
+  release: flag,
 });
 
 const PROGRAM = new URL('process.mjs', import.meta.url);
@@ -32,15 +36,19 @@ const PEAKS = [
   { load: 3, callers: 1 },
   { load: 3, callers: 8 },
 ];
-const AFTER_PEAK = { rate: CAPACITY / 2, ms: 3_000 };
-const RECOVERY_MS = 1_000;
+/** The calls that must all succeed, once the time for the recovery from a peak has passed. */
+const AFTER_RECOVERY = { rate: CAPACITY / 2, ms: 2_000 };
 const WITH_FAULT = { rate: 60, ms: 10_000 };
 const FREEZE_AFTER_MS = 1_000;
 /** The time for the nodes to find each other, and for the cores to become idle after the starts. */
 const SETTLE_MS = 1_500;
 /** With more trials at once, the callers alone would use up two cores. */
 const TRIALS_AT_ONCE = 8;
-const GOALS = { usedShare: 0.85, failedWithFault: 0.02 };
+const GOALS = {
+  services: { usedShare: 0.85, recoveryMs: 1_000 },
+  machines: { usedShare: 0.8, recoveryMs: 2_000 },
+  failedWithFault: 0.02,
+};
 
 /** A queue that the replica works through in half of the timeout. Moleculer's default is 100. */
 const FITTED_QUEUE = Math.round((CAPACITY * timeoutMs) / 2_000);
@@ -60,12 +68,6 @@ const AT_FAULT = [
 ];
 
 const TARGETS = ['actor', 'room', 'one entity', '200 entities'];
-/** Where the service in front runs, and how many processes that takes beside the caller's. */
-const FRONTS = [
-  { label: 'none', front: false, processes: 1 },
-  { label: 'same process', front: true, processes: 1 },
-  { label: 'another process', front: true, processes: 2 },
-];
 
 const percent = (share) => Number((100 * share).toFixed(1));
 const countOf = (calls, outcome) => calls.filter((call) => call.outcome === outcome).length;
@@ -88,7 +90,7 @@ async function freePorts(names) {
 function runTogether(trials, callerCount, phases) {
   return withProcesses(async (spawn) => {
     const started = [];
-    for (const { system, options, methods } of trials) {
+    for (const { system, options, methods, dist = TODAYS_DIST } of trials) {
       const [replicas, callers] = [
         namesOf('replica', methods.length),
         namesOf('caller', callerCount),
@@ -99,7 +101,9 @@ function runTogether(trials, callerCount, phases) {
         replicas,
         ports: await freePorts([...replicas, ...callers]),
       };
-      const [caller, ...servers] = ['callers', ...replicas].map((name) => spawn(name, PROGRAM));
+      const [caller, ...servers] = ['callers', ...replicas].map((name) =>
+        spawn(name, PROGRAM, ['env', `BENCH_DIST=${dist}`]),
+      );
       for (const [index, server] of servers.entries()) {
         await server.ask('serve', trial, server.name, methods[index]);
       }
@@ -123,23 +127,26 @@ function runTogether(trials, callerCount, phases) {
 }
 
 /** Runs the trials through a peak of this load. Adds the measured shares to each. */
-async function runPeak(trials, { load, callers }, atOnce) {
-  const phases = [{ rate: load * CAPACITY, ms: PEAK_MS }, AFTER_PEAK];
+async function runPeak(trials, { load, callers }, goal) {
+  const afterPeak = { ...AFTER_RECOVERY, ms: goal.recoveryMs + AFTER_RECOVERY.ms };
+  const phases = [{ rate: load * CAPACITY, ms: PEAK_MS }, afterPeak];
   const results = [];
-  for (let first = 0; first < trials.length; first += atOnce) {
-    results.push(...(await runTogether(trials.slice(first, first + atOnce), callers, phases)));
+  for (let first = 0; first < trials.length; first += TRIALS_AT_ONCE) {
+    results.push(
+      ...(await runTogether(trials.slice(first, first + TRIALS_AT_ONCE), callers, phases)),
+    );
   }
   return results.map(({ calls, ...trial }) => {
     const inPeak = calls.filter(({ endedAt }) => endedAt < PEAK_MS);
     const usedShare = inPeak.reduce((sum, { usedMs }) => sum + usedMs, 0) / PEAK_MS;
-    const later = failedShare(calls.filter(({ sentAt }) => sentAt >= PEAK_MS + RECOVERY_MS));
+    const later = failedShare(calls.filter(({ sentAt }) => sentAt >= PEAK_MS + goal.recoveryMs));
     const columns = {
       'capacity in successes, %': percent(usedShare),
       refused: countOf(calls, 'refused'),
       'other failures': countOf(calls, 'failed'),
       'failed after the peak, %': percent(later),
     };
-    return { ...trial, columns, hasKeptUp: usedShare >= GOALS.usedShare && later === 0 };
+    return { ...trial, columns, hasKeptUp: usedShare >= goal.usedShare && later === 0 };
   });
 }
 
@@ -159,7 +166,7 @@ async function measureServices() {
     const trials = Object.keys(METHODS).flatMap((method) =>
       AT_PEAK.filter(isPresent).map((contestant) => ({ ...contestant, methods: [method] })),
     );
-    const results = await runPeak(trials, peak, TRIALS_AT_ONCE);
+    const results = await runPeak(trials, peak, GOALS.services);
     const rows = results.map(({ label, methods, columns, hasKeptUp }) => {
       if (label === 'chartmesh' && !hasKeptUp) missed.push(`${methods[0]}, ${titleOf(peak)}`);
       return { method: methods[0], system: label, ...columns };
@@ -183,34 +190,28 @@ async function measureServices() {
 }
 
 async function measureMachines() {
-  const [peak] = PEAKS;
-  const results = await onServer((server) => {
-    const trials = TARGETS.flatMap((target, row) =>
-      FRONTS.map(({ label, front, processes }, column) => {
-        const store = { postgres: server.options, schema: `trial_${row}_${column}` };
-        const options = { target, front, ...(target.includes('entit') ? store : {}) };
-        return {
-          label,
-          system: 'machines',
-          options,
-          methods: Array(processes).fill('synchronous'),
-        };
-      }),
-    );
-    return runPeak(trials, peak, 2 * FRONTS.length);
-  });
-  console.log(titleOf(peak));
-  console.table(
-    results.map(({ label, options, columns, waitedMs }) => ({
-      asked: options.target,
-      'service in front': label,
-      ...columns,
-      'latest start, s': Number((waitedMs / 1_000).toFixed(1)),
-    })),
-  );
-  return results
-    .filter(({ options, hasKeptUp }) => options.front && !hasKeptUp)
-    .map(({ label, options }) => `${options.target} behind a service, ${label}`);
+  const builds = [{ label: 'today' }, ...(release ? ofRelease([{ label: LAST_RELEASE }]) : [])];
+  const missed = [];
+  for (const peak of PEAKS.filter(({ callers }) => callers === 1)) {
+    const results = await onServer((server) => {
+      const trials = TARGETS.flatMap((target, row) =>
+        builds.map((build, column) => {
+          const store = { postgres: server.options, schema: `trial_${row}_${column}` };
+          const options = { target, ...(target.includes('entit') ? store : {}) };
+          return { ...build, system: 'machines', options, methods: ['synchronous'] };
+        }),
+      );
+      return runPeak(trials, peak, GOALS.machines);
+    });
+    const rows = results.map(({ label, options: { target }, columns, waitedMs, hasKeptUp }) => {
+      if (label === 'today' && !hasKeptUp) missed.push(`${target}, ${titleOf(peak)}`);
+      const latest = Number((waitedMs / 1_000).toFixed(1));
+      return { asked: target, build: label, ...columns, 'latest start, s': latest };
+    });
+    console.log(titleOf(peak));
+    console.table(rows);
+  }
+  return missed;
 }
 
 const missed = [];

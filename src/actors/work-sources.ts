@@ -68,6 +68,7 @@ export function actorSources(node: ActorWork): WorkSource[] {
       name: 'servers whose `terminate` has not finished',
       begin: () => terminations.shutDownAll(intake.hasLateAsks),
       count: () => terminations.size,
+      hasHooks: () => terminations.size > 0,
     },
     {
       stage: 'terminate',

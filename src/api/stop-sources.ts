@@ -104,6 +104,6 @@ function lateRequests({ departures, drain, intake }: ActorNode, requests: Signal
     begin() {
       calls = [...intake.openAsks(), ...departures.openWork()];
     },
-    count: () => Number(!calls || (drain.leftMs > 0 && hasOpen(calls)) || requests.needNode()),
+    isAwaited: () => !calls || (drain.leftMs > 0 && hasOpen(calls)) || requests.needNode(),
   };
 }

@@ -77,13 +77,13 @@ test.for([5_000, 300])(
   },
 );
 
-test('stuck asks delay `stop` by at most `leaveTimeoutMs` and the time of the hooks', async () => {
+test('stuck asks delay `stop` by at most `leaveTimeoutMs` and one second', async () => {
   const { sim, ask, stop, warnings } = await site({ stepMs: 0, handOverMs: 1_000 });
   void ask(50_000);
   await sim.advance(50);
   const stopped = stop();
   void ask(50_000);
-  expect(await timeOf(sim, stopped)).toBeLessThan(8_600);
+  expect(await timeOf(sim, stopped)).toBeLessThan(8_100);
   expect(warnings).toEqual([expect.stringContaining('asks without a reply: 2')]);
 });
 

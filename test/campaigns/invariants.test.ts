@@ -57,6 +57,14 @@ test.for([
     invariant: 'waitingCount is the number of waiting calls',
   },
   {
+    bug: 'a stop counts the end of a move twice',
+    campaign: 'deploys',
+    file: 'src/actors/moving/departures.ts',
+    find: 'this.#running -= 1;',
+    replace: 'this.#running -= 2;',
+    invariant: 'no count of open work is negative',
+  },
+  {
     bug: 'a keyed request releases its slot twice',
     campaign: 'sim',
     file: 'src/sharding/requests/slots.ts',

@@ -22,6 +22,18 @@ test('a stop runs 15 s of messages that it has read in slices, and then has its 
   expect(events.filter(({ type }) => type === 'warning')).toEqual([]);
 });
 
+test('a stop does not wait for the backlog of a peer', async () => {
+  const { actor, cluster, sim, ids, events } = await blockingCluster();
+  const ref = await actor();
+  cluster('n1').actors.behaviors.register('idle', () => {});
+  await sim.settle(cluster('n1').actors.spawn('idle'));
+  for (const id of range(300)) ref.send({ type: 'act', id });
+  await sim.advance(500);
+  await sim.settle(cluster('n1').stop());
+  expect(ids().length).toBeLessThan(60);
+  expect(events.filter(({ type }) => type === 'warning')).toEqual([]);
+});
+
 test('the last worker answers the 10 s of asks that wait for its entities when it stops', async () => {
   const { entities, cluster, sim } = await blockingCluster();
   const refs = await entities(200);

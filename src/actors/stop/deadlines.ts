@@ -11,6 +11,8 @@ export interface StopFacts {
   acceptedUntil: number;
   /** When the hooks began, which is after the limit if the process was blocked then. */
   hooksFrom: number;
+  /** Whether the application's `terminate` or `close` functions were among them. */
+  hasHooks: boolean;
 }
 
 export interface StopDeadlines {
@@ -35,11 +37,11 @@ export function halfClosingMs(limitMs: number): number {
 }
 
 export function stopDeadlines(facts: StopFacts): StopDeadlines {
-  const { limitMs, handOverMs, acceptedUntil, hooksFrom } = facts;
+  const { limitMs, handOverMs, acceptedUntil, hooksFrom, hasHooks } = facts;
   const newWork = Math.max(limitMs - askMs(limitMs), handOverMs);
   const limit = Math.max(limitMs, Math.min(acceptedUntil, newWork) + askMs(limitMs));
   const halfMs = halfClosingMs(limitMs);
   // Hooks that begin late, behind work that hangs, may also use half of the goodbye's time.
-  const hooks = Math.max(limit + halfMs, hooksFrom + 1.5 * halfMs);
+  const hooks = Math.max(limit + halfMs, hooksFrom + (hasHooks ? 1.5 : 1) * halfMs);
   return { newWork, limit, hooks, end: Math.max(limit, hooksFrom) + 2 * halfMs };
 }

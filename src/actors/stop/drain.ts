@@ -30,12 +30,25 @@ export class Drain implements DrainPhases {
   /** The index of the present stage, or -1 before the stop. */
   #stage = -1;
   #isRefusing = false;
-  readonly #times = { acceptedUntil: 0, hooksFrom: 0 };
+  readonly #facts = { acceptedUntil: 0, hooksFrom: 0, hasHooks: false };
   /** When the stop began, on the monotonic clock. Each backlog moves it forward. */
   #from = 0;
 
   constructor(host: Pick<DataPlaneHost, 'ports' | 'warn'>) {
     this.#host = host;
+    host.ports.clock.watchInvariants?.(this);
+  }
+
+  /** Only simulations call this. */
+  invariants(): Record<string, boolean> {
+    // Counting is slow, so it happens only in the few events of a stop.
+    const isCounted = this.hasBegun && !this.isClosed;
+    const counts = isCounted ? this.#sources.map(({ count }) => count?.() ?? 0) : [];
+    return {
+      'no count of open work is negative': counts.every((count) => count >= 0),
+      'asks are refused only in a stop': this.hasBegun || !this.#isRefusing,
+      'no hook runs while asks are accepted': this.#stage < FIRST_HOOK || this.#isRefusing,
+    };
   }
 
   /** Registers sources of work. The returned function removes them. */
@@ -76,7 +89,7 @@ export class Drain implements DrainPhases {
   }
 
   get #deadlines(): StopDeadlines {
-    return stopDeadlines({ ...this.plan, ...this.#times });
+    return stopDeadlines({ ...this.plan, ...this.#facts });
   }
 
   /**
@@ -146,9 +159,11 @@ export class Drain implements DrainPhases {
 
   #enter(stage: Stage): void {
     this.#stage = STAGES.indexOf(stage);
-    if (stage === 'terminate') this.#times.hooksFrom = this.elapsedMs;
     if (this.#stage >= FIRST_HOOK) this.#refuseIfDue();
     for (const source of this.#sources) if (source.stage === stage) source.begin?.();
+    if (stage !== 'terminate') return;
+    this.#facts.hooksFrom = this.elapsedMs;
+    this.#facts.hasHooks = this.#sources.some((source) => source.hasHooks?.());
   }
 
   #refuseIfDue(): void {
@@ -157,7 +172,7 @@ export class Drain implements DrainPhases {
     const isNeeded = this.#sources.some((source) => source.keepsOpen?.(isBeforeDeadline));
     this.#isRefusing = !isNeeded || this.#stage >= FIRST_HOOK;
     // A long `handOverMs` must not prolong the first stage, in which a call may hang.
-    if (this.#isRefusing || this.#stage > 0) this.#times.acceptedUntil = this.elapsedMs;
+    if (this.#isRefusing || this.#stage > 0) this.#facts.acceptedUntil = this.elapsedMs;
     if (this.#isRefusing) for (const source of this.#sources) source.refuse?.();
   }
 

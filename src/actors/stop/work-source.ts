@@ -35,6 +35,8 @@ export interface WorkSource {
   keepsOpen?(isBeforeDeadline: boolean): boolean;
   /** Called when the node begins to refuse the asks of other nodes. */
   refuse?(): void;
+  /** Whether the source runs hooks of the application, which get more time if they begin late. */
+  hasHooks?(): boolean;
   /** Ends what is still unfinished after the last stage. */
   cutOff?(): void;
   /** Details for the warning, which never cause one. */
@@ -70,7 +72,10 @@ export function openAt(stage: Stage, list: () => OpenWork[]) {
  */
 export function callSources(name: string, list: () => OpenWork[]) {
   const first = { ...openAt('work', list), name };
-  return [first, { stage: 'replies', name, count: () => list().length - first.count() }] as const;
+  return [
+    first,
+    { stage: 'replies', name, count: () => Math.max(0, list().length - first.count()) },
+  ] as const;
 }
 
 /** The unsettled promises that the actions of rooms and entities have returned. */

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { CLIENT } from '../../src/client/limits.ts';
 import { DURABLE } from '../../src/limits/durable.ts';
+import { LINE } from '../../src/limits/line.ts';
 import { MOVES } from '../../src/limits/moves.ts';
 import { PRESENCE } from '../../src/limits/presence.ts';
 import { SERVICES } from '../../src/limits/services.ts';
@@ -21,6 +22,12 @@ const [DEADLOCK_MS, INDEX_ENTRY_BYTES] = [1_000, 2_704];
 
 const RELATIONS: readonly (readonly [reason: string, number, '<' | '<=' | '=', number])[] = [
   ['a stop ends before the process is killed', LEAVE_TIMEOUT_MS + FIXED.closingMs, '<', KILL_MS],
+  [
+    'the slices of the work line grow to those of services',
+    LINE.sliceMs,
+    '<=',
+    SERVICES.maxSliceMs,
+  ],
   ['a slice of calls delays no heartbeat', SERVICES.maxSliceMs, '<', HEARTBEAT_INTERVAL_MS],
   [
     'a service and a method fit into the name of a group',

@@ -106,14 +106,17 @@ test('the waiting actions of the only worker run once, and in slices, after a pa
   expect(site.longestBlockMs()).toBeLessThanOrEqual(500);
 });
 
-test('waiting actions do not start without the store after the host has been suspended', async () => {
+test('after the host has been suspended, waiting actions start only once the store has answered', async () => {
   const { entities, sim, runs } = await blockingCluster();
   for (const [id, ref] of (await entities(100)).entries()) ref.send({ type: 'act', id });
-  await sim.advance(500);
+  // By then all records are stored, so that no write notices the suspension.
+  await sim.advance(2_500);
   const { length } = runs;
   // The monotonic clock stands still during a suspension, so only the wall clock shows it.
   sim.node('n2').clock.jumpWall(60_000);
-  sim.store.cut('n2');
-  await sim.advance(2_000);
+  sim.store.degrade({ latencyMs: { min: 400, max: 400 } });
+  await sim.advance(700);
   expect(runs).toHaveLength(length);
+  await sim.advance(10_000);
+  expect(runs).toHaveLength(100);
 });

@@ -1,6 +1,7 @@
 /** A graceful stop of a node whose thread has a backlog that is longer than `leaveTimeoutMs`. */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { defineKind, entities as serve } from '../../src/durable/index.ts';
 import { reply } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { blockingCluster, countOf, outcomeOf, range } from './blocking.ts';
@@ -41,6 +42,18 @@ test('the last worker answers the 10 s of asks that wait for its entities when i
   await sim.advance(500);
   await sim.settle(cluster('n2').stop());
   expect(countOf(await sim.settle(Promise.all(asks)), 'done')).toBe(200);
+});
+
+test('a stop lets an entity finish the 10 s of actions that it has begun, so that none runs twice', async () => {
+  const { entities, cluster, sim, ids, worker, longestBlockMs } = await blockingCluster();
+  const [ref] = await entities(1);
+  for (const id of range(200)) ref?.send({ type: 'act', id });
+  await sim.advance(1_000);
+  await sim.settle(cluster('n2').stop());
+  serve(cluster('n1'), defineKind({ name: 'workers', machine: worker('n1') }));
+  await sim.advance(30_000);
+  expect(ids()).toEqual(range(200));
+  expect(longestBlockMs()).toBeLessThanOrEqual(500);
 });
 
 test.each([

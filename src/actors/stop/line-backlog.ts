@@ -13,6 +13,13 @@ interface BacklogHost {
 export class LineBacklog {
   /** True from the beginning of a stop until the messages that were read by then have run. */
   isOpen = false;
+  /**
+   * The entities that have run a part of the effects of a record. If a stop cut such an entity off,
+   * its next owner would repeat that part, so the rest belongs to the backlog.
+   */
+  readonly halfDone = new Set<object>();
+  /** Those of them that the stop waits for. It is null until the waiting messages have run. */
+  #awaited: object[] | null = null;
   readonly #node: BacklogHost;
 
   constructor(node: BacklogHost) {
@@ -26,7 +33,7 @@ export class LineBacklog {
       stage: 'work',
       isBacklog: true,
       begin: () => this.#begin(),
-      poll: () => this.#postpone(),
+      poll: () => this.#poll(),
       isAwaited: () => this.isOpen,
     },
     // The messages that are read later have only the time of other work.
@@ -37,17 +44,18 @@ export class LineBacklog {
 
   #begin(): void {
     const { drain, line } = this.#node;
-    this.isOpen = line.hasBacklog;
+    this.isOpen = line.hasBacklog || this.halfDone.size > 0;
     if (!this.isOpen) return;
     line.afterBacklog(() => {
-      this.#postpone();
-      this.isOpen = false;
+      this.#awaited = [...this.halfDone];
       drain.checkNow?.();
     });
   }
 
-  #postpone(): void {
+  #poll(): void {
+    if (!this.isOpen) return;
     const { drain } = this.#node;
-    if (this.isOpen) drain.postpone(drain.elapsedMs);
+    drain.postpone(drain.elapsedMs);
+    this.isOpen = this.#awaited?.some((entity) => this.halfDone.has(entity)) ?? true;
   }
 }

@@ -6,7 +6,7 @@
  * start only while this node's lease is certainly valid, or soon after the store has confirmed that
  * this node owns the entity.
  */
-import type { Lane } from '../../load/lanes.ts';
+import { LANE, type Lane } from '../../load/lanes.ts';
 import type { WorkLine } from '../../load/work-line.ts';
 import type { Clock } from '../../ports.ts';
 import type { Execution } from '../executor/execution.ts';
@@ -47,7 +47,9 @@ export function runEffects(
   const { line } = parts.host;
   if (!line || !execution.hasEffectsToRun) return null;
   if (line.admits(lane)) line.measure(() => runPart(parts, line, execution));
-  return execution.hasEffectsToRun ? runRest(parts, line, execution, lane, writtenAt) : null;
+  if (!execution.hasEffectsToRun) return null;
+  const rest = runRest(parts, line, execution, lane, writtenAt);
+  return rest.finally(() => parts.host.lineBacklog?.halfDone.delete(execution));
 }
 
 async function runRest(
@@ -57,6 +59,7 @@ async function runRest(
   lane: Lane,
   writtenAt: Moment,
 ): Promise<void> {
+  const { lineBacklog } = parts.host;
   let confirmedAt = writtenAt;
   const runIfOwner = () => {
     const isOwner = isCertainOwner(parts, confirmedAt);
@@ -65,8 +68,10 @@ async function runRest(
   };
   // A machine that is discarded meanwhile drops its effects, which ends this loop.
   while (execution.hasEffectsToRun) {
+    // What a stop waits for must not queue behind steps, which can move to another node.
+    const holdsStop = lineBacklog?.isOpen && lineBacklog.halfDone.has(execution);
     const hasRun = await new Promise<boolean>((resolve) =>
-      line.add(lane, () => resolve(Promise.try(runIfOwner))),
+      line.add(holdsStop ? LANE.asks : lane, () => resolve(Promise.try(runIfOwner))),
     );
     if (hasRun || !execution.hasEffectsToRun) continue;
     await parts.record.confirm();
@@ -77,6 +82,7 @@ async function runRest(
 function runPart({ host, record }: EntityParts, line: WorkLine, execution: Execution): void {
   const since = host.clock.now();
   execution.actUntil(() => line.isSpent);
+  if (execution.hasEffectsToRun) host.lineBacklog?.halfDone.add(execution);
   line.gauge.workedFor(record.id, host.clock.now() - since);
 }
 

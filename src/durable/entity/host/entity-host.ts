@@ -2,6 +2,7 @@
 
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { Inspect } from '../../../actors/running/launch.ts';
+import type { LineBacklog } from '../../../actors/stop/line-backlog.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Inventory } from '../../../inventory/inventory.ts';
 import type { WorkLine } from '../../../load/work-line.ts';
@@ -41,6 +42,7 @@ export interface EntityHost extends ExpiryHost {
   readonly observer?: MachineObserver;
   /** Undefined outside a node, where all work runs at once. */
   readonly line?: WorkLine;
+  readonly lineBacklog?: Pick<LineBacklog, 'halfDone' | 'isOpen'>;
   readonly random: Random;
   readonly counters: Counters;
   readonly form: RecordForm;

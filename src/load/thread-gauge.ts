@@ -14,6 +14,11 @@ export type Receiver = object | string;
 export class ThreadGauge {
   /** The time that the measured work has taken so far. The `readAt` of an ask is such a value. */
   busyMs = 0;
+  /**
+   * The timeout of the last ask that has timed out behind other work, or null after idle time. It
+   * is a copy of the gauge's field, because it is read for every piece of work.
+   */
+  missedMs: number | null = null;
   readonly #gauge = new OverloadGauge();
   /** The receivers whose last ask was quick. It is empty while the gauge is calm. */
   readonly #quick = new Set<Receiver>();
@@ -22,19 +27,16 @@ export class ThreadGauge {
   /** The ask that has started in the present piece of work, while the gauge is alert. */
   #started: { readonly receiver: Receiver; readonly isOnCredit: boolean } | null = null;
 
-  /** The timeout of the last ask that has timed out behind other work, or null after idle time. */
-  get missedMs(): number | null {
-    return this.#gauge.missedMs;
-  }
-
   idled(forMs: number): void {
     this.#gauge.idled(forMs);
+    this.missedMs = this.#gauge.missedMs;
     if (this.missedMs === null && this.#quick.size > 0) this.#quick.clear();
   }
 
   /** Notes an ask that has timed out before its start. `now` is the monotonic time. */
   expired(ask: TimedCall, now: number): void {
     this.#gauge.expired(ask, this.busyMs, now);
+    this.missedMs = this.#gauge.missedMs;
   }
 
   /** Whether the ask must not start. Otherwise the present piece of work counts as its handler. */

@@ -80,10 +80,11 @@ async function runRest(
 }
 
 function runPart({ host, record }: EntityParts, line: WorkLine, execution: Execution): void {
-  const since = host.clock.now();
+  // Only an alert gauge needs the duration, so other effects spare two readings of the clock.
+  const since = line.gauge.missedMs === null ? null : host.clock.now();
   execution.actUntil(() => line.isSpent);
   if (execution.hasEffectsToRun) host.lineBacklog?.halfDone.add(execution);
-  line.gauge.workedFor(record.id, host.clock.now() - since);
+  if (since !== null) line.gauge.workedFor(record.id, host.clock.now() - since);
 }
 
 function isCertainOwner({ host }: EntityParts, confirmedAt: Moment): boolean {

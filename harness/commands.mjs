@@ -65,6 +65,7 @@ export const COMMANDS = {
     finished: 'bench/finished/run.mjs',
     growth: 'bench/growth/run.mjs',
     idle: 'bench/messaging/idle.mjs',
+    instructions: 'bench/instructions/run.mjs',
     kinds: 'bench/kinds/run.mjs',
     large: 'bench/large/run.mjs',
     links: 'bench/durable/links.mjs',

@@ -72,14 +72,14 @@ async function countsOf(name, dist) {
   }
 }
 
-const medianOf = (counts) => counts[Math.floor(counts.length / 2)];
 const dists = { today: TODAYS_DIST, [LAST_RELEASE]: releaseDist() };
 const goals = [];
 for (const load of only ? [only] : LOADS) {
   const found = await Promise.all(Object.values(dists).map((dist) => countsOf(load, dist)));
   for (const [index, build] of Object.keys(dists).entries())
     console.log(`${load}, ${build}: ${found[index].join(', ')}`);
-  const measured = medianOf(found[0]) / medianOf(found[1]);
+  // A compilation or a collection only adds to a round, so the least count is the most repeatable.
+  const measured = found[0][0] / found[1][0];
   const says = `instructions of one ${load}, as a ratio to ${LAST_RELEASE}`;
   goals.push(judged(says, { measured }, { atMost: MAX_RATIO, ofRelease: true }));
 }

@@ -40,6 +40,7 @@ export function actorSources(node: ActorWork): WorkSource[] {
         busy = [...table.values()].filter(sends).map((actor) => () => sends(actor) > 0);
         return busy.length > 0;
       },
+      beforeHooks: () => [...table.values()].flatMap((actor) => actor.markSends?.() ?? []),
     },
     // An ask belongs to no association while it waits for a node to run its singleton.
     { ...toSingletons, name: ASKS, count: () => Math.min(waiting.size, toSingletons.count()) },

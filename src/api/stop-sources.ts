@@ -62,11 +62,14 @@ function handOver(
   /** `held` entities stay until the running work has ended, and `resting` ones start no attempt. */
   let state: 'waiting' | 'held' | 'resting' | 'moving' | 'gone' = entities ? 'waiting' : 'gone';
   let unfinished: number | undefined;
+  let goneAt: number | undefined;
+  const handOverMs = entities?.handOverMs ?? 0;
   const follow = async (moved: Promise<unknown>, isLast: boolean) => {
     state = 'moving';
     // A stop must finish even if the hand-over fails. The entities then move with the lease's end.
     await moved.catch((error: unknown) => reporter.bug(error));
     state = 'gone';
+    goneAt ??= drain.elapsedMs;
     if (isLast) unfinished = 0;
     drain.checkNow?.();
   };
@@ -88,10 +91,18 @@ function handOver(
     if (unfinished > 0) void follow(Promise.all([...hooks].map((hook) => hook())), true);
   };
   const count = () => unfinished ?? hooks.size;
-  const keepsOpen = (isBeforeDeadline: boolean) => isBeforeDeadline && state !== 'gone';
+  const keepsOpen = (isBeforeDeadline: boolean) =>
+    state !== 'gone' && (isBeforeDeadline || drain.elapsedMs < handOverMs);
+  /** A long hand-over has `handOverMs` from its last attempt, and then the last ask its timeout. */
+  const extendsTo = () => {
+    const { limitMs } = drain.plan;
+    const acceptedUntil = Math.min(goneAt ?? (unfinished ? drain.elapsedMs : 0), handOverMs);
+    const movingUntil = unfinished ? limitMs - askMs(limitMs) + handOverMs : 0;
+    return Math.max(movingUntil, acceptedUntil + askMs(limitMs));
+  };
   // The last writes of entities also get the time of the hooks.
   return [
-    { stage: 'handOver', begin, poll, count, keepsOpen },
+    { stage: 'handOver', begin, poll, count, keepsOpen, extendsTo },
     { stage: 'close', count },
   ];
 }

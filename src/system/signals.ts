@@ -134,7 +134,9 @@ class Shutdown {
     const nodes = [...this.nodes].filter(({ isImplicit }) => endsProcess || !isImplicit);
     // Step aside before the other listeners run, since some end the process only if they are alone.
     if (nodes.length === 0) {
-      process.once('exit', () => this.#haveWork() && printToStderr(UNSTOPPED));
+      // A node that has always been alone hands nothing over.
+      const hasPeer = this.nodes.values().some(({ leavesSigint }) => !leavesSigint);
+      if (hasPeer) process.once('exit', () => this.#haveWork() && printToStderr(UNSTOPPED));
       return void process.off(signal, this.#listener);
     }
     const beganAt = systemClock.now();

@@ -161,7 +161,7 @@ describe('when a node stops, the `terminate` callback of a server', () => {
   it('is cut off with a warning if it deadlocks by awaiting `cluster.stop()` after other async work', async () => {
     const { sim, warnings } = await services();
     await spawnServer(sim, () => sleep(sim.node('n2'), 10).then(() => stop(sim)));
-    expect(await timeOf(sim, stop(sim))).toBe(8_010);
+    expect(await timeOf(sim, stop(sim))).toBe(8_510);
     expect(warnings).toEqual([expect.stringContaining('has not finished: 1)')]);
   });
 

@@ -86,12 +86,12 @@ describe('a stop', () => {
     expect([await outcome(stop()), order, warnings()]).toEqual([10, ['promise', 'terminate'], []]);
   });
 
-  test('does not wait again for a late promise after a `terminate`', async () => {
+  test('waits for a late promise after a `terminate`, which may have started it, until the hooks must end', async () => {
     const { cluster, on, outcome, stop } = await world();
     on(2).behaviors.register('saver', { ...SERVER, terminate() {} });
     await outcome(on(2).spawn('saver'));
     cluster.waitUntil(hang());
-    expect(await outcome(stop())).toBe(10);
+    expect(await outcome(stop())).toBe(11);
   });
 
   test('moves a singleton without waiting for the promise', async () => {

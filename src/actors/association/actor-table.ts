@@ -97,6 +97,8 @@ export interface LocalActor {
   settled?(): Promise<void>;
   /** The number of sent messages, as opposed to asks, that the actor has not finished handling. */
   unfinishedSends?(): number;
+  /** Returns a function that says whether one of those that it has now is still unfinished. */
+  markSends?(): (() => boolean) | undefined;
   /** The number of messages that count towards `limits.maxMailbox`. */
   mailboxLength?(): number;
   /** For a receiver with a queue of its own: whether its senders should pause. */

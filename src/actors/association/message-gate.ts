@@ -62,8 +62,8 @@ export class MessageGate implements DataSink {
   sent(target: number, payload: unknown, bytes: number): void {
     const name: unknown = target === SYSTEM_ACTOR && Array.isArray(payload) && payload[0];
     const runsCode = target !== SYSTEM_ACTOR || name === 'topic';
-    // A stopping peer waits for the answer to its notice, and has no time for this node's backlog.
-    if (name === 'stopping' || this.#admits(runsCode)) this.#to.sent(target, payload, bytes);
+    // A stopping peer waits for its marker, and has no time for this node's backlog.
+    if (name === 'queue.mark' || this.#admits(runsCode)) this.#to.sent(target, payload, bytes);
     else this.#wait(this.#to.sent, target, payload, bytes);
   }
 

@@ -45,6 +45,7 @@ function checkedActor(
     isWaiting: () => localActor.isWaiting?.() === true,
     mailboxLength: () => localActor.mailboxLength?.() ?? 0,
     unfinishedSends: () => localActor.unfinishedSends?.() ?? 0,
+    markSends: () => localActor.markSends?.(),
     settled: async () => localActor.settled?.(),
   };
 }

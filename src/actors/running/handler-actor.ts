@@ -1,4 +1,5 @@
 import { isThenable } from '../../codec/realm.ts';
+import { OpenCount } from '../../support/open-count.ts';
 import type { ActorHost, ActorState, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Handler } from '../refs/behavior.ts';
@@ -10,7 +11,7 @@ export class HandlerActor implements LocalActor {
   readonly #open = new Set<ReplyTo>();
   /** The number of promises that have not settled. */
   #unsettled = 0;
-  #unfinishedSends = 0;
+  readonly #sends = new OpenCount();
   /** Called when the last promise has settled. */
   #idle: (() => void) | null = null;
 
@@ -29,10 +30,7 @@ export class HandlerActor implements LocalActor {
     try {
       const result = this.#handler(message, undefined);
       if (!isThenable(result)) return;
-      this.#unfinishedSends += 1;
-      const finished = () => {
-        this.#unfinishedSends -= 1;
-      };
+      const finished = this.#sends.add();
       this.#wait(result, finished, (error) => {
         finished();
         this.#sendFailed(message, from, error);
@@ -52,7 +50,11 @@ export class HandlerActor implements LocalActor {
   }
 
   unfinishedSends(): number {
-    return this.#unfinishedSends;
+    return this.#sends.size;
+  }
+
+  markSends(): () => boolean {
+    return this.#sends.mark();
   }
 
   receiveAsk(message: unknown, replyTo: ReplyTo): void {

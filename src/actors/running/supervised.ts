@@ -69,6 +69,10 @@ class SupervisedActor implements LocalActor {
     return this.#current?.unfinishedSends?.() ?? 0;
   }
 
+  markSends(): (() => boolean) | undefined {
+    return this.#current?.markSends?.();
+  }
+
   snapshot(): ActorState | null {
     return this.#current?.snapshot() ?? null;
   }

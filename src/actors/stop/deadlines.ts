@@ -2,17 +2,16 @@
 import { FIXED } from '../../limits.ts';
 import { DEFAULT_TIMEOUT_MS } from '../association/deadlines.ts';
 
+/** From this share of the limit on, work that never runs out no longer keeps the hooks waiting. */
+export const ENDLESS_SHARE = 0.75;
+
 export interface StopFacts {
   /** `leaveTimeoutMs`. */
   readonly limitMs: number;
-  /** The longest `handOverMs` that a served kind has set, or 0. */
-  readonly handOverMs: number;
-  /** Until when the node has accepted asks. It matters only with `handOverMs`. */
-  acceptedUntil: number;
-  /** When the hooks began, which is after the limit if the process was blocked then. */
-  hooksFrom: number;
-  /** Whether the application's `terminate` or `close` functions were among them. */
-  hasHooks: boolean;
+  /** The time to which a source has extended the limit, or at which the hooks have begun. */
+  readonly lateMs: number;
+  /** Whether a `terminate` or a `close` of the application runs. */
+  readonly hasHooks: boolean;
 }
 
 export interface StopDeadlines {
@@ -31,17 +30,15 @@ export function askMs(limitMs: number): number {
   return Math.min(DEFAULT_TIMEOUT_MS, limitMs * 0.75);
 }
 
-/** Half of the time for closing is for the hooks, and half for the goodbye. */
+/** The time after the limit that the last writes get. The goodbye gets as much again. */
 export function halfClosingMs(limitMs: number): number {
   return Math.min(limitMs, FIXED.closingMs) / 2;
 }
 
-export function stopDeadlines(facts: StopFacts): StopDeadlines {
-  const { limitMs, handOverMs, acceptedUntil, hooksFrom, hasHooks } = facts;
-  const newWork = Math.max(limitMs - askMs(limitMs), handOverMs);
-  const limit = Math.max(limitMs, Math.min(acceptedUntil, newWork) + askMs(limitMs));
+export function stopDeadlines({ limitMs, lateMs, hasHooks }: StopFacts): StopDeadlines {
+  const limit = Math.max(limitMs, lateMs);
   const halfMs = halfClosingMs(limitMs);
-  // Hooks that begin late, behind work that hangs, may also use half of the goodbye's time.
-  const hooks = Math.max(limit + halfMs, hooksFrom + (hasHooks ? 1.5 : 1) * halfMs);
-  return { newWork, limit, hooks, end: Math.max(limit, hooksFrom) + 2 * halfMs };
+  // The hooks of the application may also use half of the goodbye's time.
+  const hooks = limit + (hasHooks ? 1.5 : 1) * halfMs;
+  return { newWork: limitMs - askMs(limitMs), limit, hooks, end: limit + 2 * halfMs };
 }

@@ -4,22 +4,25 @@
  */
 import type { DataPlaneHost, DrainPhase, DrainPhases } from '../../node/session/data-plane.ts';
 import type { Timer } from '../../ports.ts';
-import { type StopDeadlines, type StopFacts, stopDeadlines } from './deadlines.ts';
-import { STAGES, type Stage, type WorkSource } from './work-source.ts';
+import { ENDLESS_SHARE, type StopDeadlines, stopDeadlines } from './deadlines.ts';
+import { hasOpen, type OpenWork, STAGES, type Stage, type WorkSource } from './work-source.ts';
 
 /** The interval at which a stop checks its sources. Polling spares each call a callback. */
 export const POLL_MS = 5;
 /** The last stage of each state of the lifecycle chart. */
 const LAST_STAGES = { draining: 'work', handingOver: 'handOver', terminating: 'replies' } as const;
 const FIRST_HOOK = STAGES.indexOf('terminate');
+const AFTER_HOOKS = STAGES.indexOf('requests');
 
-interface StopPlan extends Pick<StopFacts, 'limitMs' | 'handOverMs'> {
+interface StopPlan {
+  /** `leaveTimeoutMs`. */
+  readonly limitMs: number;
   /** The time for a singleton or a room to finish its work and move. */
   readonly moveMs: number;
 }
 
 export class Drain implements DrainPhases {
-  plan: StopPlan = { limitMs: Infinity, handOverMs: 0, moveMs: 0 };
+  plan: StopPlan = { limitMs: Infinity, moveMs: 0 };
   /** Whether a signal is stopping the node. It may also have ended the programs of steps. */
   isSignalled = false;
   /** Checks the sources without waiting for the next poll. */
@@ -30,7 +33,10 @@ export class Drain implements DrainPhases {
   /** The index of the present stage, or -1 before the stop. */
   #stage = -1;
   #isRefusing = false;
-  readonly #facts = { acceptedUntil: 0, hooksFrom: 0, hasHooks: false };
+  /** Set when the hooks begin. They have their whole time, even if the process was blocked. */
+  #hooks: { readonly from: number; readonly areOwn: boolean } | undefined;
+  /** What `beforeHooks` of each source has returned. */
+  readonly #beforeHooks = new Map<WorkSource, OpenWork[]>();
   /** When the stop began, on the monotonic clock. Each backlog moves it forward. */
   #from = 0;
 
@@ -89,7 +95,12 @@ export class Drain implements DrainPhases {
   }
 
   get #deadlines(): StopDeadlines {
-    return stopDeadlines({ ...this.plan, ...this.#facts });
+    const lateMs = Math.max(this.#hooks?.from ?? 0, this.#extension(0, FIRST_HOOK));
+    return stopDeadlines({ ...this.plan, lateMs, hasHooks: this.#hooks?.areOwn === true });
+  }
+
+  get #hasHooks(): boolean {
+    return this.#hooks?.areOwn ?? this.#sources.some((source) => source.hasHooks?.());
   }
 
   /**
@@ -140,30 +151,49 @@ export class Drain implements DrainPhases {
       for (const source of this.#sources) source.poll?.();
       this.#refuseIfDue();
       if (this.hasBacklog) return Infinity;
-      // Once the limit has passed, only the sources of the hooks' stages are awaited.
-      const first = this.leftMs > 0 ? 0 : FIRST_HOOK;
-      const isDue = (source: WorkSource) =>
-        stageOf(source) >= first && stageOf(source) <= this.#stage && isAwaited(source);
-      if (this.#sources.some(isDue)) return this.#stageLeftMs;
+      if (this.#isWaiting()) return this.#stageLeftMs;
       const next = this.#stage < last && STAGES[this.#stage + 1];
       if (!next) return 0;
       this.#enter(next);
     }
   }
 
+  #isWaiting(): boolean {
+    const isBeforeEnd = this.#stage < AFTER_HOOKS;
+    // After the limit, running work is awaited only once more, because hooks may have started some.
+    const first =
+      this.leftMs > 0 || (this.#hasHooks && STAGES[this.#stage] === 'requests') ? 0 : FIRST_HOOK;
+    const isLate =
+      isBeforeEnd && this.elapsedMs >= ENDLESS_SHARE * this.plan.limitMs && this.#hasHooks;
+    const due = this.#sources.filter(
+      (each) => stageOf(each) >= first && stageOf(each) <= this.#stage,
+    );
+    for (const source of isLate ? due : [])
+      if (source.beforeHooks)
+        this.#beforeHooks.getOrInsertComputed(source, () => source.beforeHooks?.() ?? []);
+    return due.some((source) => {
+      const part = isLate && this.#beforeHooks.get(source);
+      return part ? hasOpen(part) : isAwaited(source);
+    });
+  }
+
   get #stageLeftMs(): number {
     if (this.#stage < FIRST_HOOK) return this.leftMs;
-    const extensions = this.#sources.map((source) => source.extendsTo?.() ?? 0);
-    return Math.max(this.#deadlines.hooks, ...extensions) - this.elapsedMs;
+    return Math.max(this.#deadlines.hooks, this.#extension(FIRST_HOOK)) - this.elapsedMs;
+  }
+
+  /** The latest deadline that a source of these stages asks for. */
+  #extension(first: number, end = Infinity): number {
+    const sources = this.#sources.filter((each) => stageOf(each) >= first && stageOf(each) < end);
+    return Math.max(0, ...sources.map((source) => source.extendsTo?.() ?? 0));
   }
 
   #enter(stage: Stage): void {
+    const areOwn = this.#hasHooks;
     this.#stage = STAGES.indexOf(stage);
     if (this.#stage >= FIRST_HOOK) this.#refuseIfDue();
     for (const source of this.#sources) if (source.stage === stage) source.begin?.();
-    if (stage !== 'terminate') return;
-    this.#facts.hooksFrom = this.elapsedMs;
-    this.#facts.hasHooks = this.#sources.some((source) => source.hasHooks?.());
+    if (stage === 'terminate') this.#hooks = { from: this.elapsedMs, areOwn };
   }
 
   #refuseIfDue(): void {
@@ -171,8 +201,6 @@ export class Drain implements DrainPhases {
     const isBeforeDeadline = this.elapsedMs < this.#deadlines.newWork;
     const isNeeded = this.#sources.some((source) => source.keepsOpen?.(isBeforeDeadline));
     this.#isRefusing = !isNeeded || this.#stage >= FIRST_HOOK;
-    // A long `handOverMs` must not prolong the first stage, in which a call may hang.
-    if (this.#isRefusing || this.#stage > 0) this.#facts.acceptedUntil = this.elapsedMs;
     if (this.#isRefusing) for (const source of this.#sources) source.refuse?.();
   }
 

@@ -1,8 +1,10 @@
 /** What a feature registers with `Drain.add`, so that a graceful stop waits for its work. */
+import { OpenCount } from '../../support/open-count.ts';
 
 /**
  * The stages of a stop, in order. A stage begins when the work of all earlier ones has finished, or
  * when their time is up. The first two end at the limit, and the others at the deadline of hooks.
+ * Each stage also waits for the work of earlier ones that has arisen meanwhile.
  *
  * - `work`: the application's running work, which may need everything that the node has.
  * - `handOver`: the moves of entities, rooms and singletons.
@@ -27,6 +29,11 @@ export interface WorkSource {
   readonly count?: () => number;
   /** Whether the stop waits for the source. By default it does while the count is above 0. */
   isAwaited?(): boolean;
+  /**
+   * For work that may never run out, such as messages: the part that is open now. It is called
+   * once, at three quarters of the limit. From then on, the hooks wait only for that part.
+   */
+  beforeHooks?(): OpenWork[];
   /** Called when the stage begins. */
   begin?(): void;
   /** Called before each check, in all stages. */
@@ -35,7 +42,7 @@ export interface WorkSource {
   keepsOpen?(isBeforeDeadline: boolean): boolean;
   /** Called when the node begins to refuse the asks of other nodes. */
   refuse?(): void;
-  /** Whether the source runs hooks of the application, which get more time if they begin late. */
+  /** Whether the source will run hooks of the application. */
   hasHooks?(): boolean;
   /** Ends what is still unfinished after the last stage. */
   cutOff?(): void;
@@ -43,7 +50,7 @@ export interface WorkSource {
   notes?(): readonly string[];
   /** An exception for work that no other node can take: no deadline passes while it is awaited. */
   readonly isBacklog?: boolean;
-  /** An exception for states in transit: the `elapsedMs` until which the hooks' stages go on. */
+  /** An exception for `handOverMs` and for states in transit: a later deadline for its stage. */
   extendsTo?(): number;
 }
 
@@ -82,12 +89,12 @@ export function callSources(name: string, list: () => OpenWork[]) {
 export class ActionPromises implements WorkSource {
   readonly stage = 'work';
   readonly name = 'promises of actions';
-  #count = 0;
-  readonly count = (): number => this.#count;
+  readonly #open = new OpenCount();
+  readonly count = (): number => this.#open.size;
+  readonly beforeHooks = (): OpenWork[] => [this.#open.mark()];
 
   add(promise: PromiseLike<unknown>): void {
-    const settled = () => void this.#count--;
-    this.#count += 1;
+    const settled = this.#open.add();
     promise.then(settled, settled);
   }
 }

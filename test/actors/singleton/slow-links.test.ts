@@ -48,7 +48,7 @@ test('a candidate that has received the state and lost its vote passes the state
   const { sim, stop, add, kill, losses } = await countingCluster({ names: ['a', 'b', 'c', 'd'] });
   sim.freeze('d');
   void sim.node('a').cluster.stop();
-  await sim.advance(500);
+  await sim.advance(1_500);
   kill('a');
   kill('d');
   await sim.advance(5_000);
@@ -142,7 +142,7 @@ test('a candidate that has the state wins, although it lacks the link to its for
   // While e is frozen, b gets a copy of the state of a, but cannot win.
   sim.freeze('e');
   void sim.node('a').cluster.stop();
-  await sim.advance(500);
+  await sim.advance(1_500);
   sim.cut('a', ['b', 'c']);
   sim.resetLinks('a', ['b', 'c']);
   kill('e');

@@ -1,22 +1,18 @@
 import { expect, test } from 'vitest';
 import { type StopFacts, stopDeadlines } from '../../../src/actors/stop/deadlines.ts';
 
-const DEFAULTS = { limitMs: 7_000, handOverMs: 0, acceptedUntil: 0, hooksFrom: 0, hasHooks: true };
+const DEFAULTS = { limitMs: 7_000, lateMs: 0, hasHooks: false };
 
 // biome-ignore format: the rows are a table
 const CASES: [string, Partial<StopFacts>, number[]][] = [
-  //                                                                        newWork limit   hooks   end
-  ['the defaults', {},                                                      [2_000,  7_000,  8_000,  9_000]],
-  ['asks accepted up to the limit', { acceptedUntil: 7_000 },               [2_000,  7_000,  8_000,  9_000]],
-  ['hooks that begin early', { hooksFrom: 900 },                            [2_000,  7_000,  8_000,  9_000]],
-  ['hooks that begin at the limit', { hooksFrom: 7_000 },                   [2_000,  7_000,  8_500,  9_000]],
-  ['no hooks at the limit', { hooksFrom: 7_000, hasHooks: false },          [2_000,  7_000,  8_000,  9_000]],
-  ['a process that was blocked at the limit', { hooksFrom: 9_000 },         [2_000,  7_000,  10_500, 11_000]],
-  ['a long limit', { limitMs: 25_000 },                                     [20_000, 25_000, 26_000, 27_000]],
-  ['a short limit', { limitMs: 1_000 },                                     [250,    1_000,  1_500,  2_000]],
-  ['a limit of 0', { limitMs: 0 },                                          [0,      0,      0,      0]],
-  ['an unused `handOverMs`', { handOverMs: 20_000, acceptedUntil: 50 },     [20_000, 7_000,  8_000,  9_000]],
-  ['a hand-over of 10 s', { handOverMs: 20_000, acceptedUntil: 10_000 },    [20_000, 15_000, 16_000, 17_000]],
+  //                                               newWork limit   hooks   end
+  ['the defaults', {},                             [2_000,  7_000,  8_000,  9_000]],
+  ['a `terminate`', { hasHooks: true },            [2_000,  7_000,  8_500,  9_000]],
+  ['hooks that begin early', { lateMs: 900 },      [2_000,  7_000,  8_000,  9_000]],
+  ['a hand-over of 15 s', { lateMs: 15_000 },      [2_000,  15_000, 16_000, 17_000]],
+  ['a long limit', { limitMs: 25_000 },            [20_000, 25_000, 26_000, 27_000]],
+  ['a short limit', { limitMs: 1_000 },            [250,    1_000,  1_500,  2_000]],
+  ['a limit of 0', { limitMs: 0 },                 [0,      0,      0,      0]],
 ];
 
 test.for(CASES)('the deadlines of a stop with %s', ([, facts, expected]) => {

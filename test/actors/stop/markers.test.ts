@@ -1,6 +1,6 @@
 /** One-way messages that `send` has accepted arrive, if their receiver stops gracefully. */
 import { expect, test } from 'vitest';
-import { services, timeOf } from '../../api/services.ts';
+import { services, sleep, timeOf } from '../../api/services.ts';
 
 /** `n2` sends lines of 10 kB to an actor on `n1`, which then stops. */
 async function site(latencyMs = 5) {
@@ -72,4 +72,42 @@ test('a peer that never stops sending does not hold the stop', async () => {
   };
   again(2_000);
   expect(await stop()).toBeLessThan(100);
+});
+
+test('the queue of a sender that stops too still arrives', async () => {
+  const { sim, arrived, send, stop } = await site();
+  sim.slowReceiver('n1', 1_000_000);
+  send(400);
+  void sim.node('n2').cluster.stop();
+  await stop();
+  expect(arrived).toHaveLength(400);
+});
+
+test('a sender does not wait for its queue to a frozen peer for more than a second', async () => {
+  const { sim, send } = await site();
+  sim.freeze('n1');
+  send(500);
+  expect(await timeOf(sim, sim.node('n2').cluster.stop())).toBeLessThan(3_100);
+  sim.thaw();
+});
+
+test('a marker that is only late causes no warning', async () => {
+  const { sim, warnings, stop } = await site(75);
+  const node = sim.node('n1');
+  node.cluster.waitUntil(sleep(node, 6_900));
+  await stop();
+  expect(warnings).toEqual([]);
+});
+
+test('a singleton handles the messages that are on their way before it moves', async () => {
+  const { sim, actorsOf } = await services({ nodes: 2 });
+  const handled: string[] = [];
+  for (const name of ['n1', 'n2']) {
+    actorsOf(name).behaviors.register('desk', () => void handled.push(name));
+    await sim.settle(actorsOf(name).singleton('desk'));
+    await sim.advance(3_000);
+  }
+  for (let left = 300; left > 0; left -= 1) actorsOf('n2').whereis('desk')?.send('x'.repeat(1_000));
+  await sim.settle(sim.node('n1').cluster.stop());
+  expect(handled).toEqual(Array(300).fill('n1'));
 });

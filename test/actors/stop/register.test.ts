@@ -85,7 +85,7 @@ test('a running call can ask a server with `terminate` until the limit', async (
 });
 
 test.for([
-  [1_400, 8_400, true],
+  [1_400, 8_500, true],
   [60_000, 8_500, false],
 ] as const)(
   'behind endless work, a `terminate` of %i ms ends the stop after %i ms',
@@ -101,6 +101,74 @@ test.for([
     await sim.settle(actorsOf('n1').spawn('cache'));
     node.cluster.waitUntil(new Promise(() => {}));
     expect([row[0], await stop(), isFlushed]).toEqual(row);
+  },
+);
+
+/** Spawns a server, and resolves to its reference. */
+function spawnServer(
+  { sim, actorsOf }: Awaited<ReturnType<typeof site>>,
+  name: string,
+  parts: object,
+) {
+  const server = { init: () => 0, handleCall: () => ['row', 0] as const, handleCast: () => 0 };
+  actorsOf('n1').behaviors.register(name, { ...server, ...parts });
+  return sim.settle(actorsOf('n1').spawn(name));
+}
+
+test('what a late `terminate` sends to a local actor is still handled', async () => {
+  const made = await site();
+  let saved = 0;
+  const handleCast = () => sleep(made.node, 200).then(() => ++saved);
+  const writer = await spawnServer(made, 'writer', { handleCast });
+  await spawnServer(made, 'buffer', { terminate: () => writer.send('rows') });
+  made.node.cluster.waitUntil(new Promise(() => {}));
+  await made.stop();
+  expect(saved).toBe(1);
+});
+
+test.for(['server', 'function'])(
+  'beside a %s that always has a message, a `terminate` of 2.5 s finishes',
+  async (kind) => {
+    const made = await site();
+    const { sim, node, actorsOf } = made;
+    const tick = () => {
+      void sleep(node, 50).then(() => node.status === 'running' && ticker.send('tick'));
+      return sleep(node, 50 + Number(kind === 'function'));
+    };
+    actorsOf('n1').behaviors.register('function', tick);
+    const ticker = await (kind === 'server'
+      ? spawnServer(made, 'server', { handleCast: tick })
+      : sim.settle(actorsOf('n1').spawn('function')));
+    let isFlushed = false;
+    const flush = () => {
+      isFlushed = true;
+    };
+    await spawnServer(made, 'cache', { terminate: () => sleep(node, 2_500).then(flush) });
+    ticker.send('tick');
+    ticker.send('tick');
+    await made.stop();
+    expect(isFlushed).toBe(true);
+  },
+);
+
+test.for(['server', 'function'])(
+  'a long handler of a %s can ask a server with `terminate` until the limit',
+  async (kind) => {
+    const made = await site();
+    const { sim, node, actorsOf } = made;
+    const pool = await spawnServer(made, 'pool', { terminate() {} });
+    const rows: unknown[] = [];
+    const handle = (ms: number) =>
+      sleep(node, ms).then(async () => rows.push(await outcomeOf(pool.ask(0))));
+    actorsOf('n1').behaviors.register('function', handle);
+    const ref = await (kind === 'server'
+      ? spawnServer(made, 'server', { handleCast: handle })
+      : sim.settle(actorsOf('n1').spawn('function')));
+    ref.send(6_900);
+    // A later message that ends sooner must not be taken for the first.
+    if (kind === 'function') void sleep(node, 6_000).then(() => ref.send(10));
+    await made.stop();
+    expect(rows).toEqual(kind === 'server' ? ['row'] : ['row', 'row']);
   },
 );
 

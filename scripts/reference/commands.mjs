@@ -1,9 +1,14 @@
-// The two pages of the commands, from the text of `--help` and from its topics.
+// The pages of the commands, from the text of `--help` and from its topics.
 import { blocks, code, slugOf, table } from './markdown.mjs';
 
 const COMMAND = /^ {2}(chartmesh .+?) {2,}(.+)$/gm;
 const HEADING = /^\S.*:$/gm;
 const FLAG = /^ {2}(--.+?)(?: {2,}(.+(?:\n {8,}.+)*))?$/gm;
+
+/** The topics that have a page of their own, because they are about a whole store. */
+const STORE_TOPICS = ['Checking and migrating', 'Copying', 'Moving a kind', 'Adopting'];
+
+const pageOf = (title) => (STORE_TOPICS.includes(title) ? 'store-commands' : 'command-rules');
 
 export function commandTables(source) {
   const declared = (file, name) => source.declaration(`src/cli/${file}.ts`, name);
@@ -28,7 +33,7 @@ export function commandTables(source) {
     if (rows.length === 0) throw new Error(`The command ${name} has no line in HELP`);
     const links = topics
       .filter(({ commands }) => commands?.includes(name))
-      .map(({ title }) => `[${title}](command-rules.md#${slugOf(title)})`);
+      .map(({ title }) => `[${title}](${pageOf(title)}.md#${slugOf(title)})`);
     return blocks(
       `## ${name}`,
       rows.map(([usage, effect]) => `- ${usage}: ${effect}`).join('\n'),
@@ -52,9 +57,10 @@ export function commandTables(source) {
   );
 }
 
-export function commandRules(source) {
+export function commandRules(source, page) {
   const topics = source.valueOf(source.declaration('src/cli/help-topics.ts', 'HELP_TOPICS'));
-  return blocks(...topics.map(({ title, text }) => blocks(`## ${title}`, ...paragraphsOf(text))));
+  const own = topics.filter(({ title }) => pageOf(title) === page);
+  return blocks(...own.map(({ title, text }) => blocks(`## ${title}`, ...paragraphsOf(text))));
 }
 
 /** The text is for a terminal. A paragraph with columns or indentation keeps its layout. */

@@ -13,7 +13,12 @@ const NOTICE =
 const REPEATS =
   /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by|Type Declaration)\n/;
 
-const TABLES = { metrics: metricTables, commands: commandTables, 'command-rules': commandRules };
+const TABLES = {
+  metrics: metricTables,
+  commands: commandTables,
+  'command-rules': commandRules,
+  'store-commands': commandRules,
+};
 
 /** The text of each page by its file name. `written` gives TypeDoc's text for a page. */
 export function pagesOf({ pages, source }, written) {
@@ -39,7 +44,7 @@ export function pagesOf({ pages, source }, written) {
       first,
       ...page.errors.toSorted(),
       ...rest,
-      TABLES[page.name]?.(source),
+      TABLES[page.name]?.(source, page.name),
     );
     return [`${page.name}.md`, `${text}\n`];
   });

@@ -183,3 +183,30 @@ test('the handler of a sent message can still ask a server, whose `terminate` fo
   await sim.settle(stop());
   expect(log).toEqual(['slept', 'asked', 'terminate']);
 });
+
+test('a long `handOverMs` of idle entities does not prolong the wait for a promise', async () => {
+  const { sim, node, stop } = await site();
+  const kind = defineKind({ name: 'mails', machine: createMachine({}), handOverMs: 120_000 });
+  for (const { cluster } of sim.nodes) entities(cluster, kind, { store: sim.store });
+  await sim.advance(5_000);
+  node.cluster.waitUntil(new Promise(() => {}));
+  expect(await timeOf(sim, stop())).toBe(7_010);
+});
+
+test('a step that begins late in a stop still has half of `handOverMs`', async () => {
+  const { sim } = await services({ nodes: 1, config: { leaveTimeoutMs: 30_000 } });
+  const node = sim.node('n1');
+  let isDone = false;
+  const run = () => sleep(node, 14_000).then(() => (isDone = true));
+  const kind = defineKind({
+    name: 'jobs',
+    machine: sequence().step('run', run).done(),
+    handOverMs: 30_000,
+  });
+  const jobs = entities(node.cluster, kind, { store: sim.store });
+  await sim.settle(jobs.started);
+  const created = sleep(node, 24_000).then(() => jobs.create('late'));
+  node.cluster.waitUntil(created.then(() => sleep(node, 4_000)));
+  await sim.settle(node.cluster.stop());
+  expect(isDone).toBe(true);
+});

@@ -152,6 +152,11 @@ describe('a node without a peer', () => {
     expect(await runAlone(code)).toEqual(['1,0', 'true', 'stopped', 7]);
   });
 
+  test("reports no loss if the application's own listener exits after its jobs", async () => {
+    const code = "process.on('SIGTERM', () => process.exit(7)); await runJob(); signal();";
+    expect(await runAlone(code)).toEqual([7]);
+  });
+
   test('does not count a guest as a peer, and the guest does not listen', async () => {
     const code = `const { createGuest } = await import('chartmesh');
       await jobs.started;

@@ -153,7 +153,10 @@ describe('a node without a peer', () => {
   });
 
   test("reports no loss if the application's own listener exits after its jobs", async () => {
-    const code = "process.on('SIGTERM', () => process.exit(7)); await runJob(); signal();";
+    const code = `process.stderr.write = (text) => process.stdout.write(text);
+      process.on('SIGTERM', () => process.exit(7));
+      await runJob();
+      signal();`;
     expect(await runAlone(code)).toEqual([7]);
   });
 

@@ -1,11 +1,12 @@
 /** One-way messages that `send` has accepted arrive, if their receiver stops gracefully. */
 import { expect, test } from 'vitest';
 import { services, sleep, timeOf } from '../../api/services.ts';
+import { msUntilTerminate } from '../../support/counting-cluster.ts';
 
 /** `n2` sends lines of 10 kB to an actor on `n1`, which then stops. */
-async function site(latencyMs = 5) {
+async function site(latencyMs = 5, config = {}) {
   const network = { latencyMs: { min: latencyMs, max: latencyMs } };
-  const { sim, actorsOf, warnings } = await services({ nodes: 2, network });
+  const { sim, actorsOf, warnings } = await services({ nodes: 2, network, config });
   const arrived: number[] = [];
   actorsOf('n1').behaviors.register('sink', ({ at }: { at: number }) => void arrived.push(at));
   const sink = await sim.settle(actorsOf('n2').spawn('sink', { on: sim.node('n1').id }));
@@ -110,4 +111,18 @@ test('a singleton handles the messages that are on their way before it moves', a
   for (let left = 300; left > 0; left -= 1) actorsOf('n2').whereis('desk')?.send('x'.repeat(1_000));
   await sim.settle(sim.node('n1').cluster.stop());
   expect(handled).toEqual(Array(300).fill('n1'));
+});
+
+test('a long queue delays `terminate` by three quarters of the limit at most', async () => {
+  const { sim, send, stop } = await site();
+  sim.slowReceiver('n1', 200_000);
+  send(500);
+  expect(await msUntilTerminate(sim, 'n1', stop)).toBeCloseTo(5_250);
+});
+
+test('a frozen peer delays `terminate` by a quarter of a short limit', async () => {
+  const { sim, stop } = await site(5, { leaveTimeoutMs: 1_000 });
+  sim.freeze('n2');
+  expect(await msUntilTerminate(sim, 'n1', stop)).toBeLessThanOrEqual(250);
+  sim.thaw();
 });

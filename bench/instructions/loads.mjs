@@ -79,7 +79,7 @@ export const LOADS = {
     },
   },
   creation: {
-    size: 500,
+    size: 200,
     batches: 1,
     async start() {
       const counters = await serve(counter);

@@ -36,7 +36,7 @@ export class OverloadGauge {
     this.#load = NO_LOAD;
   }
 
-  /** Notes an ask that has timed out before its start. `now` is the monotonic time. */
+  /** Notes an ask that has timed out after its wait. `now` is the monotonic time. */
   expired(ask: TimedCall, busyMs: number, now: number): void {
     if (!isLate(ask, busyMs)) return;
     if (this.missedMs === null) this.#alertAt = now;

@@ -33,7 +33,7 @@ export class ThreadGauge {
     if (this.missedMs === null && this.#quick.size > 0) this.#quick.clear();
   }
 
-  /** Notes an ask that has timed out before its start. `now` is the monotonic time. */
+  /** Notes an ask that has timed out after its wait. `now` is the monotonic time. */
   expired(ask: TimedCall, now: number): void {
     this.#gauge.expired(ask, this.busyMs, now);
     this.missedMs = this.#gauge.missedMs;

@@ -38,6 +38,10 @@ export class WorkLine {
   readonly timers: DelayTimers = new DelayTimers(this);
   /** The size of the waiting messages. */
   bytes = 0;
+  /** Whether messages wait. This and `hasWaited` are fields, because every message reads them. */
+  hasMessages = false;
+  /** Whether the present message has waited in the line. Only then can its ask meet an obstacle. */
+  hasWaited = false;
   readonly #clock: Clock;
   readonly #messages = new Fifo<Task>();
   readonly #lanes = [this.#messages, new Fifo<Task>(), new Fifo<Task>(), new Fifo<Task>()] as const;
@@ -67,7 +71,8 @@ export class WorkLine {
     const now = this.#clock.now();
     this.#now = now;
     // After a miss all work goes through the line, because only there is all of it measured.
-    if (this.#lanes[lane].length > 0 || this.gauge.missedMs !== null) return false;
+    if (this.gauge.missedMs !== null) return false;
+    if (this.#isSlicing && this.#lanes[lane].length > 0) return false;
     if (now < this.#sliceEndsAt) return true;
     if (this.#isSlicing || !this.#hasPolled) return false;
     this.#sliceEndsAt = now + LINE.sliceMs;
@@ -116,6 +121,7 @@ export class WorkLine {
     this.#uncheckedCount = 0;
     this.bytes += bytes;
     this.#lanes[lane].push({ run, bytes, at, busyMs: this.gauge.busyMs });
+    this.hasMessages ||= lane === LANE.messages;
     if (this.#isSlicing) return;
     this.gauge.idled(at - this.#workedAt);
     this.#pause(at);
@@ -126,11 +132,12 @@ export class WorkLine {
     return this.#clock.now() >= this.#sliceEndsAt;
   }
 
-  // ---- the order of messages --------------------------------------------------------------------
-
-  get hasMessages(): boolean {
-    return this.#messages.length > 0;
+  /** Called when an ask starts. Its reply leaves only after the slice, which must end in time. */
+  shortenSlice(ask: TimedCall): void {
+    this.#sliceEndsAt = Math.min(this.#sliceEndsAt, this.#now + sliceLeftMs(ask));
   }
+
+  // ---- the order of messages --------------------------------------------------------------------
 
   /** Calls `run` after the messages that have been read so far, or at once if none waits. */
   afterMessages(run: () => void): void {
@@ -161,14 +168,9 @@ export class WorkLine {
 
   // ---- the ask in the message that is being dispatched ------------------------------------------
 
-  /** Whether the message has waited in the line. Only then can its ask meet an obstacle. */
-  get hasWaited(): boolean {
-    return this.#current !== null;
-  }
-
-  /** When the message was read. */
-  get arrival(): Arrival {
-    return this.#current ?? { at: this.#clock.now(), busyMs: this.gauge.busyMs };
+  /** When the message was read. That is `now`, unless it has waited. */
+  arrivalAt(now: number): Arrival {
+    return this.#current ?? { at: now, busyMs: this.gauge.busyMs };
   }
 
   /** Why the ask must not start, or null. Pass no receiver if it makes its own refusals. */
@@ -181,8 +183,7 @@ export class WorkLine {
       return 'timeout';
     }
     if (receiver !== null && this.gauge.refuses(ask, receiver)) return 'overloaded';
-    // The reply leaves only at the end of the slice, which must therefore come soon enough.
-    this.#sliceEndsAt = Math.min(this.#sliceEndsAt, this.#now + sliceLeftMs(ask));
+    this.shortenSlice(ask);
     return null;
   }
 
@@ -196,10 +197,14 @@ export class WorkLine {
   #runSlice(pausedAt: number): void {
     this.#now = this.#clock.now();
     const lanes = this.#lanes.filter(({ length }) => length > 0);
-    const shareMs = this.#sliceMsAfter(this.#now - pausedAt) / lanes.length;
+    const lengthMs = this.#sliceMsAfter(this.#now - pausedAt);
+    const endsAt = this.#now + lengthMs;
     try {
-      for (const lane of lanes) {
-        this.#sliceEndsAt = this.#now + shareMs;
+      for (const [index, lane] of lanes.entries()) {
+        // Later lanes share what a lane leaves unused, because each pause costs a statement to the
+        // store and a write to each link. A lane that overruns takes nothing away from them.
+        const restMs = (endsAt - this.#now) / (lanes.length - index);
+        this.#sliceEndsAt = this.#now + Math.max(restMs, lengthMs / lanes.length);
         while (lane.length > 0 && this.#now < this.#sliceEndsAt) this.#runNext(lane);
       }
     } finally {
@@ -224,11 +229,14 @@ export class WorkLine {
     // A task may stop its node, which runs the remaining messages from within that task.
     const [outer, since] = [this.#current, this.#now];
     this.bytes -= task.bytes;
+    this.hasMessages = this.#messages.length > 0;
     this.#current = task;
+    this.hasWaited = true;
     try {
       runWithoutContext(task.run);
     } finally {
       this.#current = outer;
+      this.hasWaited = outer !== null;
       this.#count(since);
     }
   }

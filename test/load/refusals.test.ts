@@ -62,6 +62,25 @@ describe.each<[string, Start, string]>([
   });
 });
 
+test('entities pause for their replies after a tenth of the timeout of their asks', async () => {
+  const { entities, sim, longestBlockMs } = await blockingCluster();
+  const asks = (await entities(12)).map((ref, id) => ref.ask({ type: 'work', id }, HURRIED));
+  expect(await sim.settle(Promise.all(asks.map(outcomeOf)))).toEqual(Array(12).fill('done'));
+  expect(longestBlockMs()).toBeLessThanOrEqual(200);
+});
+
+test('asks of entities that start late and time out during their write cause refusals', async () => {
+  const { entities, atRate, sim } = await blockingCluster();
+  const refs = await entities(100);
+  sim.store.degrade({ latencyMs: { min: 300, max: 300 } });
+  // Asks arrive at the capacity behind a backlog of 700 ms, so none times out before its start.
+  for (const ref of refs.splice(0, 14)) void outcomeOf(ref.ask({ type: 'work' }));
+  const outcomes = await atRate(20, 3_000, (id) =>
+    outcomeOf((refs[id] as Receiver).ask({ type: 'work', id }, HURRIED)),
+  );
+  expect(countOf(outcomes, 'overloaded no')).toBeGreaterThan(0);
+});
+
 test('an overloaded actor keeps answering on links with a latency of 100 ms', async () => {
   const site = await blockingCluster({ network: { latencyMs: { min: 100, max: 100 } } });
   const { outcomes } = await overload(oneActor, site);

@@ -58,6 +58,22 @@ test('lanes with work share each slice equally', () => {
   expect([poll(), poll()]).toEqual(['-aaaaaeeeee', 'aaaaaeeeee']);
 });
 
+test('a lane gets the time that an earlier lane has left unused', () => {
+  const { offer, poll } = virtualLine();
+  offer(LANE.effects, '-', 250);
+  offer(LANE.messages, 'm', 25);
+  offer(LANE.asks, 'aaaaaaaaaaaa', 25);
+  expect([poll(), poll()]).toEqual(['-maaaaaaaaa', 'aaa']);
+});
+
+test('a lane keeps its share after an earlier lane has overrun the slice', () => {
+  const { offer, poll } = virtualLine();
+  offer(LANE.effects, '-', 250);
+  offer(LANE.messages, 'm', 1_000);
+  offer(LANE.asks, 'aaaaaaa', 25);
+  expect([poll(), poll()]).toEqual(['-maaaaa', 'aa']);
+});
+
 test('after a long pause a slice lasts 500 ms, so that other work cannot starve the line', () => {
   const { offer, poll, state } = virtualLine();
   offer(LANE.messages, '-', 250);

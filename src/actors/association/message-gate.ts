@@ -22,14 +22,18 @@ export interface GateHost {
   readonly table: Pick<ActorTable, 'get'>;
   readonly limits: Pick<Limits, 'maxDataQueueBytes'>;
   readonly reporter: { bug(error: unknown): void };
+  /** Sends overdue heartbeats. It is called after each message, whose handler may take long. */
+  readonly keepAlive?: (() => void) | undefined;
   /** The number of messages to this node that wait in the line, which other nodes may share. */
   waitingMessages: number;
 }
 
 /** The association behind a gate. */
-interface Receiver extends Required<Omit<DataSink, 'asked'>> {
+interface Receiver extends Required<Omit<DataSink, 'asked' | 'handled'>> {
   acceptsAsk(target: number, ask: number): boolean;
   asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean]): void;
+  /** Null once the association is closed. */
+  readonly outbox: object | null;
   readonly rejectLink: (() => void) | null;
 }
 
@@ -56,14 +60,16 @@ export class MessageGate implements DataSink {
   }
 
   get isClosed(): boolean {
-    return this.#to.isClosed;
+    return this.#to.outbox === null;
   }
 
   sent(target: number, payload: unknown, bytes: number): void {
     const name: unknown = target === SYSTEM_ACTOR && Array.isArray(payload) && payload[0];
     const runsCode = target !== SYSTEM_ACTOR || name === 'topic';
     // A stopping peer waits for its marker, and has no time for this node's backlog.
-    if (name === 'queue.mark' || this.#admits(runsCode)) this.#to.sent(target, payload, bytes);
+    const mayStart =
+      name === 'queue.mark' || (runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages);
+    if (mayStart) this.#to.sent(target, payload, bytes);
     else this.#wait(this.#to.sent, target, payload, bytes);
   }
 
@@ -72,7 +78,8 @@ export class MessageGate implements DataSink {
     const isAccepted = this.#to.acceptsAsk(target, ask);
     // The calls of services run in the slices of a line of their own.
     const runsCode = target !== SYSTEM_ACTOR && !this.#host.table.get(target)?.measuresAsks;
-    if (this.#admits(runsCode)) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted);
+    const mayStart = runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
+    if (mayStart) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted);
     else this.#wait(this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
   }
 
@@ -102,11 +109,7 @@ export class MessageGate implements DataSink {
   }
 
   handled(): void {
-    this.#to.handled();
-  }
-
-  #admits(runsCode: boolean): boolean {
-    return runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
+    this.#host.keepAlive?.();
   }
 
   /** Takes a method and its arguments, because a closure would slow down the other messages too. */
@@ -120,7 +123,7 @@ export class MessageGate implements DataSink {
         if (error instanceof MalformedError && to.rejectLink) to.rejectLink();
         else host.reporter.bug(error);
       }
-      to.handled();
+      this.handled();
     };
     const bytes = this.#uncountedBytes - this.#reader.unreadBytes();
     this.#uncountedBytes -= bytes;

@@ -49,7 +49,7 @@ test('the `atMostOnce` steps that wait on a stopping worker run once, on the oth
   const site = await jobWorkers({}, true);
   await site.sim.settle(site.create(400));
   await site.sim.settle(site.cluster('n2').stop());
-  expect(site.runs.filter(({ node }) => node === 'n2').length).toBeLessThan(100);
+  expect(site.runs.filter(({ node }) => node === 'n2').length).toBeLessThan(150);
   await site.sim.advance(30_000);
   expect(sortedIds(site)).toEqual(range(400));
 });

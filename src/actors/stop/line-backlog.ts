@@ -13,6 +13,8 @@ interface BacklogHost {
 export class LineBacklog {
   /** True from the beginning of a stop until the messages that were read by then have run. */
   isOpen = false;
+  /** The entities whose stored effects wait in the line. */
+  readonly withEffects = new Set<object>();
   /**
    * The entities that have run a part of the effects of a record. If a stop cut such an entity off,
    * its next owner would repeat that part, so the rest belongs to the backlog.
@@ -38,6 +40,8 @@ export class LineBacklog {
     },
     // The messages that are read later have only the time of other work.
     { stage: 'work', isAwaited: () => this.#node.waitingMessages > 0 },
+    // The last node has no successor that would run these soon.
+    { stage: 'work', name: 'entities whose actions wait', count: () => this.withEffects.size },
     // If that time is up, they still run before the hooks, because they would otherwise be lost.
     { stage: 'terminate', begin: () => this.#node.runWaitingMessages() },
   ];

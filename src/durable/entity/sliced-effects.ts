@@ -48,8 +48,12 @@ export function runEffects(
   if (!line || !execution.hasEffectsToRun) return null;
   if (line.admits(lane)) line.measure(() => runPart(parts, line, execution));
   if (!execution.hasEffectsToRun) return null;
-  const rest = runRest(parts, line, execution, lane, writtenAt);
-  return rest.finally(() => parts.host.lineBacklog?.halfDone.delete(execution));
+  const { lineBacklog } = parts.host;
+  lineBacklog?.withEffects.add(execution);
+  return runRest(parts, line, execution, lane, writtenAt).finally(() => {
+    lineBacklog?.withEffects.delete(execution);
+    lineBacklog?.halfDone.delete(execution);
+  });
 }
 
 async function runRest(

@@ -42,7 +42,7 @@ export interface EntityHost extends ExpiryHost {
   readonly observer?: MachineObserver;
   /** Undefined outside a node, where all work runs at once. */
   readonly line?: WorkLine;
-  readonly lineBacklog?: Pick<LineBacklog, 'halfDone' | 'isOpen'>;
+  readonly lineBacklog?: Pick<LineBacklog, 'halfDone' | 'isOpen' | 'withEffects'>;
   readonly random: Random;
   readonly counters: Counters;
   readonly form: RecordForm;

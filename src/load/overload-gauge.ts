@@ -13,8 +13,9 @@ import {
   afterMiss,
   afterRefusal,
   isLate,
-  mustRefuse,
+  isOverloaded,
   NO_LOAD,
+  patienceMs,
   type TimedCall,
 } from './overload.ts';
 
@@ -49,7 +50,10 @@ export class OverloadGauge {
 
   /** Whether the resource is overloaded, and the ask has waited longer than that allows. */
   hasWaitedTooLong(ask: TimedCall, busyMs: number): boolean {
-    return mustRefuse(this.#load, ask, busyMs);
+    // All asks share one queue, so with a patience of its own, a hurried one would never start.
+    const sharedMs = patienceMs({ ...ask, timeoutMs: this.#load.missedMs });
+    const hasWaited = busyMs - ask.readAt >= sharedMs || isLate(ask, busyMs);
+    return hasWaited && isOverloaded(this.#load, ask, busyMs);
   }
 
   /** Notes a refusal, which shows that the overload continues. */

@@ -20,8 +20,8 @@ export class ThreadGauge {
    */
   missedMs: number | null = null;
   readonly #gauge = new OverloadGauge();
-  /** The receivers whose last ask was quick. It is empty while the gauge is calm. */
-  readonly #quick = new Set<Receiver>();
+  /** Whether each receiver's last ask was quick. It is empty while the gauge is calm. */
+  readonly #isQuick = new Map<Receiver, boolean>();
   /** The time that quick receivers may still use for asks that have waited too long. */
   #creditMs = 0;
   /** The ask that has started in the present piece of work, while the gauge is alert. */
@@ -30,7 +30,7 @@ export class ThreadGauge {
   idled(forMs: number): void {
     this.#gauge.idled(forMs);
     this.missedMs = this.#gauge.missedMs;
-    if (this.missedMs === null && this.#quick.size > 0) this.#quick.clear();
+    if (this.missedMs === null && this.#isQuick.size > 0) this.#isQuick.clear();
   }
 
   /** Notes an ask that has timed out after its wait. `now` is the monotonic time. */
@@ -43,7 +43,9 @@ export class ThreadGauge {
   refuses(ask: TimedCall, receiver: Receiver): boolean {
     if (this.missedMs === null) return false;
     const isOnCredit = this.#gauge.hasWaitedTooLong(ask, this.busyMs);
-    if (isOnCredit && !(this.#creditMs > 0 && this.#quick.has(receiver))) {
+    // A receiver that is rarely asked gets a trial, but only from credit that no other one needs.
+    const isQuick = this.#isQuick.get(receiver) ?? this.#creditMs >= LINE.maxQuickCreditMs / 2;
+    if (isOnCredit && !(this.#creditMs > 0 && isQuick)) {
       this.#gauge.refused(this.busyMs);
       return true;
     }
@@ -60,12 +62,14 @@ export class ThreadGauge {
     const gainMs = started?.isOnCredit ? -tookMs : LINE.quickShare * tookMs;
     this.#creditMs = Math.min(LINE.maxQuickCreditMs, this.#creditMs + gainMs);
     if (started === null) return;
-    if (this.#quick.size < LINE.maxQuickReceivers) this.#quick.add(started.receiver);
+    if (this.#isQuick.size >= LINE.maxQuickReceivers) this.#isQuick.clear();
+    this.#isQuick.set(started.receiver, true);
     this.workedFor(started.receiver, tookMs);
   }
 
   /** Notes work that the asks of a receiver have caused, such as the actions of an entity. */
   workedFor(receiver: Receiver, tookMs: number): void {
-    if (tookMs >= LINE.quickAskMs) this.#quick.delete(receiver);
+    if (tookMs >= LINE.quickAskMs && this.#isQuick.has(receiver))
+      this.#isQuick.set(receiver, false);
   }
 }

@@ -105,6 +105,37 @@ test('a quick actor is answered beside an overloaded one', async () => {
   expect(countOf(outcomes.slice(240), 'done')).toBe(240);
 });
 
+test('a quick actor that is first asked during an overload is answered', async () => {
+  const { actor, worker, atRate } = await blockingCluster();
+  const [slow, quick] = [await actor(), await actor(worker('n2'), 'quick')];
+  const outcomes = await atRate(120, 8_000, async (id) => {
+    void outcomeOf(slow.ask({ type: 'work', id }, HURRIED));
+    return id >= 480 && id % 40 === 0 ? outcomeOf(quick.ask({ type: 'ping' }, HURRIED)) : '';
+  });
+  expect(countOf(outcomes, 'done')).toBe(12);
+});
+
+test('asks with a shorter timeout get their share of an overloaded thread', async () => {
+  const { actor, atRate } = await blockingCluster();
+  const ref = await actor();
+  // The step of 7 keeps the two timeouts from following the rhythm of the slices.
+  const isShort = (id: number) => id % 7 < 3;
+  const outcomes = await atRate(60, 30_000, (id) =>
+    outcomeOf(ref.ask({ type: 'work', id }, { timeoutMs: isShort(id) ? 4_000 : 10_000 })),
+  );
+  const short = outcomes.filter((_, id) => id >= 1_200 && isShort(id));
+  expect(countOf(short, 'done')).toBeGreaterThan(50);
+});
+
+test('an ask that is stuck behind sent messages makes further asks fail at once', async () => {
+  const { actor, atRate, ids } = await blockingCluster();
+  const ref = await actor();
+  for (const id of range(200)) ref.send({ type: 'act', id });
+  const outcomes = await atRate(2, 8_000, () => outcomeOf(ref.ask({ type: 'ping' }, HURRIED)));
+  expect(outcomes.slice(6)).toEqual(Array(10).fill('busy no'));
+  expect(ids().length).toBeLessThan(200);
+});
+
 test('sent messages and patient asks all run during an overload', async () => {
   const { actor, atRate, ids, sim } = await blockingCluster();
   const ref = await actor();

@@ -11,14 +11,19 @@ import type { Reader } from '../../codec/reader.ts';
 import { LINE } from '../../limits/line.ts';
 import type { Limits } from '../../limits.ts';
 import { LANE } from '../../load/lanes.ts';
+import type { TimedCall } from '../../load/overload.ts';
+import { NODE_OVERLOADED } from '../../load/refusals.ts';
 import type { WorkLine } from '../../load/work-line.ts';
-import type { Bytes } from '../../ports.ts';
+import type { Bytes, Clock } from '../../ports.ts';
+import { Fifo } from '../../support/fifo.ts';
 import { type DataSink, readData, SYSTEM_ACTOR } from '../../wire/data.ts';
 import type { ActorTable } from './actor-table.ts';
+import type { IncomingAsks } from './incoming-asks.ts';
 
 /** What the gates of one node share. */
 export interface GateHost {
   readonly line: WorkLine;
+  readonly ports: { readonly clock: Pick<Clock, 'now'> };
   readonly table: Pick<ActorTable, 'get'>;
   readonly limits: Pick<Limits, 'maxDataQueueBytes'>;
   readonly reporter: { bug(error: unknown): void };
@@ -30,7 +35,9 @@ export interface GateHost {
 
 /** The association behind a gate. */
 interface Receiver extends Required<Omit<DataSink, 'asked' | 'handled'>> {
+  readonly incomingAsks: Pick<IncomingAsks, 'fail'>;
   acceptsAsk(target: number, ask: number): boolean;
+  countRefused(): void;
   asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean]): void;
   /** Null once the association is closed. */
   readonly outbox: object | null;
@@ -44,6 +51,8 @@ export class MessageGate implements DataSink {
   readonly #line: WorkLine;
   /** The bytes of the present record that no waiting message accounts for yet. */
   #uncountedBytes = 0;
+  /** The peer's asks to actors that wait in the line. */
+  readonly #asks = new Fifo<TimedCall>();
 
   constructor(to: Receiver, reader: Reader, host: GateHost) {
     this.#to = to;
@@ -80,7 +89,33 @@ export class MessageGate implements DataSink {
     const runsCode = target !== SYSTEM_ACTOR && !this.#host.table.get(target)?.measuresAsks;
     const mayStart = runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
     if (mayStart) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted);
+    else if (runsCode && isAccepted) this.#waitOrRefuse(target, ask, timeoutMs, payload, bytes);
     else this.#wait(this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
+  }
+
+  /**
+   * Asks that have timed out are skipped, so one that stays in the line is behind one-way messages.
+   * A further ask is then refused at once, so that a group can pass it on to another member.
+   */
+  #waitOrRefuse(
+    target: number,
+    ask: number,
+    timeoutMs: number,
+    payload: unknown,
+    bytes: number,
+  ): void {
+    const now = this.#host.ports.clock.now();
+    const oldest = this.#asks.first;
+    const isStuck = oldest && now - oldest.readAt >= oldest.timeoutMs + LINE.overdueMs;
+    if (isStuck && timeoutMs <= oldest.timeoutMs) {
+      this.#to.incomingAsks.fail(target, ask, 'busy', 'no', NODE_OVERLOADED);
+      return this.#wait(this.#to.countRefused);
+    }
+    this.#asks.push({ readAt: now, timeoutMs });
+    this.#wait(() => {
+      this.#asks.shift();
+      this.#to.asked(target, ask, timeoutMs, payload, bytes, true);
+    });
   }
 
   replied(ask: number, payload: unknown): void {

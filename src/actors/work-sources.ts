@@ -1,7 +1,10 @@
 /** The work of a node's actors and replicas, for its stop. */
+import type { DataPlaneHost } from '../node/session/data-plane.ts';
 import type { ActorTable, LocalActor } from './association/actor-table.ts';
 import type { ManagedNode } from './management.ts';
 import type { Terminations } from './running/terminations.ts';
+import { halfClosingMs } from './stop/deadlines.ts';
+import type { Drain } from './stop/drain.ts';
 import type { Intake } from './stop/intake.ts';
 import {
   ASKS,
@@ -14,6 +17,8 @@ import {
 import type { Streams } from './streams/streams.ts';
 
 interface ActorWork extends Pick<ManagedNode, 'replicas'> {
+  readonly drain: Drain;
+  readonly host: Pick<DataPlaneHost, 'warn'>;
   readonly intake: Intake;
   readonly mailboxes: { readonly sendCount: number };
   readonly singletons: Record<'openAsks' | 'waiting', ReadonlySet<unknown>>;
@@ -23,7 +28,7 @@ interface ActorWork extends Pick<ManagedNode, 'replicas'> {
 }
 
 export function actorSources(node: ActorWork): WorkSource[] {
-  const { intake, mailboxes, replicas, streams, table, terminations } = node;
+  const { mailboxes, replicas, streams, table } = node;
   const { openAsks, waiting } = node.singletons;
   const sends = (actor: LocalActor) => actor.unfinishedSends?.() ?? 0;
   const toSingletons = openAt('work', () => [...openAsks].map((ask) => () => openAsks.has(ask)));
@@ -64,13 +69,33 @@ export function actorSources(node: ActorWork): WorkSource[] {
         streams.cutOff();
       },
     },
-    {
-      stage: 'terminate',
-      name: 'servers whose `terminate` has not finished',
-      begin: () => terminations.shutDownAll(intake.hasLateAsks),
-      count: () => terminations.size,
-      hasHooks: () => terminations.size > 0,
-    },
+    ...hooks(node),
+  ];
+}
+
+function hooks({ drain, host, intake, terminations }: ActorWork): WorkSource[] {
+  let dropAt = Infinity;
+  const begin = () => {
+    // A mailbox that outlasts the limit gets a moment more, and is then dropped for `terminate`.
+    dropAt = drain.elapsedMs + drain.leftMs + halfClosingMs(drain.plan.limitMs) / 4;
+    terminations.shutDownAll(intake.hasLateAsks);
+  };
+  const poll = () => {
+    if (drain.elapsedMs < dropAt) return;
+    dropAt = Infinity;
+    terminations.shutDownAll(true);
+  };
+  const cutOff = () => {
+    if (terminations.lateSends === 0) return;
+    const message =
+      `sent messages that have reached a server after its \`terminate\` was due are dead letters: ${terminations.lateSends}. ` +
+      'Send to the members of a group, which a stopping actor leaves at once, or use `ask`';
+    host.warn([{ code: 'CHARTMESH_DRAIN_TIMEOUT', message }]);
+  };
+  const name = 'servers whose `terminate` has not finished';
+  const count = () => terminations.size;
+  return [
+    { stage: 'terminate', name, begin, poll, cutOff, count, hasHooks: () => count() > 0 },
     {
       stage: 'terminate',
       name: ASKS,

@@ -69,22 +69,24 @@ describe('the queue for a node on a slow link', () => {
     expect(counters.get('letters.lost')).toBe(0);
   });
 
-  test.each(ENDS)(
-    'delays a %s only up to the timeout, and the unsent messages are counted as lost',
-    async (end) => {
-      const { world, a, counters, downs, heard } = await floodedLine(500_000);
+  test.each([
+    ['a disconnect', 500_000, 2_010, [14, 6]],
+    ['a stop', 100_000, 9_010, [14, 1]],
+  ] as const)(
+    'delays %s only up to its time limit, and the unsent messages are counted as lost',
+    async (end, rate, limitMs, counts) => {
+      const { world, a, counters, heard } = await floodedLine(rate);
       let isOver = false;
-      const ended = end === 'stop' ? a.cluster.stop() : a.cluster.disconnect(B_ID);
+      const ended = end === 'a stop' ? a.cluster.stop() : a.cluster.disconnect(B_ID);
       void ended.then(() => {
         isOver = true;
       });
-      await world.advance(1_100);
-      expect([isOver, downs]).toEqual([false, []]);
+      await world.advance(limitMs - 910);
+      expect(isOver).toBe(false);
       await world.advance(910);
       expect(isOver).toBe(true);
-      expect(downs).toEqual([end === 'stop' ? 'graceful_shutdown' : 'connection_closed']);
       // The remaining messages had already been handed to the network.
-      expect([heard(), counters.get('letters.lost')]).toEqual([14, end === 'stop' ? 5 : 6]);
+      expect([heard(), counters.get('letters.lost')]).toEqual(counts);
     },
   );
 

@@ -36,6 +36,7 @@ type Lists = Readonly<Record<string, readonly string[]>>;
 
 /** Tests that fail only because they use an internal that has changed or is gone. */
 const CHANGED_INTERNALS: Lists = {
+  'a stop has fewer deadlines': ['actors/stop-deadlines.test.ts'],
   'only nodes of 1.3.0 needed these parts of messages': [
     'actors/guests/guest-news.test.ts > a guest that subscribes receives all nodes and their registered names, and then each change',
     'actors/running/actor-facts.test.ts > the failure `no_transition` is also read in the form that a node of 1.3.0 sends',
@@ -45,6 +46,14 @@ const CHANGED_INTERNALS: Lists = {
 
 /** Tests that expect something that the changelog lists as removed or corrected. */
 const EXEMPTIONS: Lists = {
+  'a stop waits for queued messages': [
+    'actors/last-words.test.ts > the queue for a node on a slow link delays a stop only up to the timeout',
+    'api/orderly-stop.test.ts > while a node stops gracefully idle actors add no time to the stop',
+  ],
+  'the hooks of a stop have 1.5 s after its limit': [
+    'api/orderly-stop.test.ts > when a node stops, the `terminate` callback of a server is cut off with a warning if it deadlocks',
+    'sharding/moves.test.ts > a graceful stop of a node ends a second after `leaveTimeoutMs`',
+  ],
   'a new cluster holds its singletons for 2 s': [
     'actors/singleton/singletons.test.ts > a singleton server handles a burst that exceeds its mailbox',
     'actors/singleton/singletons.test.ts > a singleton function handles a burst that exceeds its mailbox',

@@ -6,6 +6,15 @@
 /** Each pair has a part of a released source file, and what replaces it. */
 const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
   ['PROTOCOL_VERSION: 1,', 'PROTOCOL_VERSION: 3,'],
+  // The internal host of an association has a work line.
+  [
+    "import { LIMITS, type Limits } from '../../src/limits.ts';\nimport { NodeId }",
+    "import { LIMITS, type Limits } from '../../src/limits.ts';\nimport { WorkLine } from '../../src/load/work-line.ts';\nimport { NodeId }",
+  ],
+  [
+    '    limits: { ...LIMITS, ...limits },\n    table: new ActorTable(),',
+    '    line: new WorkLine(clock), limits: { ...LIMITS, ...limits }, table: new ActorTable(),',
+  ],
   // The internal report of a node always has these two lists.
   [
     'longLeases: [], unreachedSeeds',
@@ -14,7 +23,15 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
 ];
 
 /** The parts of messages that released tests expect, each with today's wording. */
-const REWORDED: readonly (readonly [string, string])[] = [];
+const REWORDED: readonly (readonly [string, string])[] = [
+  // The warning of a stop lists only the work that is unfinished.
+  ['asks without a reply: 0, servers whose \\`terminate\\` has not finished: 0, ', ''],
+  ['asks without a reply: 1,', 'asks without a reply: 1'],
+  [
+    'promises of `waitUntil`: 1, handlers of sent messages: 1',
+    'handlers of sent messages: 1, promises of `waitUntil`: 1',
+  ],
+];
 
 /** Files that the released tests get in addition to their own, by path. */
 export const ADDED_FILES: Readonly<Record<string, string>> = {};

@@ -105,7 +105,7 @@ describe('a graceful stop of a node', () => {
     expect(await second).toEqual(forAll(4));
   });
 
-  test('ends a second after `leaveTimeoutMs` despite a stuck handler, closes the other handlers, and counts the stuck one in a warning', async () => {
+  test('ends 1.5 s after `leaveTimeoutMs` despite a stuck handler, closes the other handlers, and counts the stuck one in a warning', async () => {
     const { handlerOf, database } = counters({ closeMs: 100 });
     const { sim, join, ask, askAll, warnings } = await rooms(handlerOf, {
       config: { leaveTimeoutMs: 2_000 },
@@ -114,7 +114,7 @@ describe('a graceful stop of a node', () => {
     await askAll('add');
     void ask('k0', 'add', 60_000);
     await sim.advance(20);
-    expect(await timeOf(sim, sim.node('a').cluster.stop())).toBeCloseTo(3_000, -2);
+    expect(await timeOf(sim, sim.node('a').cluster.stop())).toBeCloseTo(3_500, -2);
     expect(database.size).toBe(11);
     expect(warnings).toEqual([
       expect.stringContaining('keyed requests: 1, shards and singletons: 1'),

@@ -13,6 +13,8 @@ export interface Terminable {
 export class Terminations {
   /** The asks in progress that have failed because of `shutDownAll`. */
   failedAsks = 0;
+  /** The sent messages that have arrived after that call, and so have become dead letters. */
+  lateSends = 0;
   /** The servers whose `terminate` has not been called yet, or has not finished. */
   readonly #unfinished = new Set<Terminable>();
   /** The server whose `terminate` is on the call stack. */

@@ -172,6 +172,30 @@ test.for(['server', 'function'])(
   },
 );
 
+test('a server whose mailbox outlasts the limit still has time for its `terminate`', async () => {
+  const made = await site();
+  const flushed: number[] = [];
+  const ref = await spawnServer(made, 'audit', {
+    handleCast: (_: unknown, count: number) => sleep(made.node, 100).then(() => count + 1),
+    terminate: (_: unknown, count: number) =>
+      sleep(made.node, 1_000).then(() => flushed.push(count)),
+  });
+  for (let left = 120; left > 0; left -= 1) ref.send('row');
+  await made.stop();
+  expect([flushed, made.warnings]).toEqual([
+    [72],
+    [expect.stringContaining('(handlers of sent messages: 48)')],
+  ]);
+});
+
+test('messages that reach a server during its `terminate` are counted in a warning', async () => {
+  const made = await site();
+  const ref = await spawnServer(made, 'audit', { terminate: () => sleep(made.node, 100) });
+  void sleep(made.node, 50).then(() => ref.send('row'));
+  await made.stop();
+  expect(made.warnings).toEqual([expect.stringContaining('was due are dead letters: 1.')]);
+});
+
 test('an ask that begins to wait for a singleton during a stop causes no warning', async () => {
   const { sim, node, actorsOf, stop, warnings } = await site();
   actorsOf('n1').behaviors.register('desk', () => 'open');

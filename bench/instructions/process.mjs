@@ -1,8 +1,7 @@
 // Runs one load under callgrind:  node bench/instructions/process.mjs LOAD WARM_UP_ROUNDS ROUNDS
 import './slow-time.mjs';
-import { execFile } from 'node:child_process';
 import { getPriority } from 'node:os';
-import { promisify } from 'node:util';
+import { run } from '../../harness/child-process.mjs';
 
 const { LOADS } = await import('./loads.mjs');
 const [name, warmUp, rounds] = process.argv.slice(2);
@@ -23,7 +22,8 @@ await runRounds(Number(warmUp));
 let isCounting = false;
 const spin = () => isCounting || setImmediate(spin);
 spin();
-await promisify(execFile)('callgrind_control', ['--instr=on', `${process.pid}`]);
+const control = await run('callgrind_control', ['--instr=on', `${process.pid}`]);
+if (control.status !== 0) throw new Error(`callgrind_control has failed: ${control.stderr}`);
 isCounting = true;
 // The first file has the count of this switch.
 getPriority();

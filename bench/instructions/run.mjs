@@ -1,12 +1,12 @@
 // Counts the instructions of a small ask, a room's event, a job and a creation in a burst, beside the
 // last release. Unlike times, these counts show a change of a few percent on a busy host.
 //   npm run bench -- instructions [--only ask] [--rounds 3] [--optimized]
-import { execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { run } from '../../harness/child-process.mjs';
 import { flag, readOptions, text, whole } from '../../harness/options.mjs';
 import { LAST_RELEASE } from '../../harness/release.mjs';
 import { judged, showGoals } from '../support/goals.mjs';
@@ -57,11 +57,16 @@ async function countsOf(name, dist) {
     ...['--dump-before=uv_os_getpriority', `--callgrind-out-file=${file}`],
   ];
   try {
-    const { stdout: units } = await promisify(execFile)(
+    const {
+      status,
+      stderr,
+      stdout: units,
+    } = await run(
       'valgrind',
       [...callgrind, process.execPath, ...V8_FLAGS, ...flags, PROGRAM, name, warmUp, rounds],
       { env: { ...process.env, BENCH_DIST: dist } },
     );
+    if (status !== 0) throw new Error(`valgrind has ended with the code ${status}: ${stderr}`);
     // The files are numbered from 1, and the first one has no round.
     return Array.from({ length: rounds }, (_, round) => {
       const [, total] = /^totals: (\d+)$/m.exec(readFileSync(`${file}.${round + 2}`, 'utf8'));

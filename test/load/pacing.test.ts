@@ -18,7 +18,10 @@ async function oneWorker(nodes = 2) {
   const site = await blockingCluster({ nodes });
   entities(site.cluster('n2'), mailsOn(site, 'n2'));
   await site.sim.advance(15_000);
-  return { ...site, mails: entities(site.cluster('n1'), { name: 'mails' }) };
+  return {
+    ...site,
+    mails: entities<ReturnType<typeof mailsOn>>(site.cluster('n1'), { name: 'mails' }),
+  };
 }
 
 test('a creation is confirmed only after its actions have run', async () => {
@@ -41,9 +44,10 @@ test('an import that keeps 20 creations open starts each step long before its de
       expired: { entry: () => void work('n2', 'expired', 0) },
     },
   });
-  const served = entities(cluster('n2'), defineKind({ name: 'orders', machine }));
+  const kind = defineKind({ name: 'orders', machine });
+  const served = entities(cluster('n2'), kind);
   await sim.advance(15_000);
-  const orders = entities(cluster('n1'), { name: 'orders' });
+  const orders = entities<typeof kind>(cluster('n1'), { name: 'orders' });
   const lanes = range(20).map(async (lane) => {
     for (const at of range(20)) await orders.create(`o-${lane}-${at}`);
   });

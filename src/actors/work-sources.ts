@@ -1,5 +1,6 @@
 /** The work of a node's actors and replicas, for its stop. */
 import type { DataPlaneHost } from '../node/session/data-plane.ts';
+import { sumOf } from '../support/sum-of.ts';
 import type { ActorTable, LocalActor } from './association/actor-table.ts';
 import type { ManagedNode } from './management.ts';
 import type { Terminations } from './running/terminations.ts';
@@ -21,6 +22,7 @@ interface ActorWork extends Pick<ManagedNode, 'replicas'> {
   readonly host: Pick<DataPlaneHost, 'warn'>;
   readonly intake: Intake;
   readonly mailboxes: { readonly sendCount: number };
+  readonly self: { readonly id: string };
   readonly singletons: Record<'openAsks' | 'waiting', ReadonlySet<unknown>>;
   readonly streams: Streams;
   readonly table: ActorTable;
@@ -73,11 +75,11 @@ export function actorSources(node: ActorWork): WorkSource[] {
   ];
 }
 
-function hooks({ drain, host, intake, terminations }: ActorWork): WorkSource[] {
+function hooks({ drain, host, intake, self, terminations }: ActorWork): WorkSource[] {
   let dropAt = Infinity;
   const begin = () => {
-    // A mailbox that outlasts the limit gets a moment more, and is then dropped for `terminate`.
-    dropAt = drain.elapsedMs + drain.leftMs + halfClosingMs(drain.plan.limitMs) / 4;
+    // A mailbox that outlasts the limit is dropped in time for the last part of the hooks' time.
+    dropAt = drain.elapsedMs + drain.leftMs + halfClosingMs(drain.plan.limitMs);
     terminations.shutDownAll(intake.hasLateAsks);
   };
   const poll = () => {
@@ -86,9 +88,11 @@ function hooks({ drain, host, intake, terminations }: ActorWork): WorkSource[] {
     terminations.shutDownAll(true);
   };
   const cutOff = () => {
-    if (terminations.lateSends === 0) return;
+    // The messages of this node, such as a server's own ticks, are no surprise to its program.
+    const late = [...terminations.lateSends].filter(([from]) => from !== self.id);
+    if (late.length === 0) return;
     const message =
-      `sent messages that have reached a server after its \`terminate\` was due are dead letters: ${terminations.lateSends}. ` +
+      `sent messages that have reached a server after its \`terminate\` was due are dead letters: ${sumOf(late, ([, count]) => count)}. ` +
       'Send to the members of a group, which a stopping actor leaves at once, or use `ask`';
     host.warn([{ code: 'CHARTMESH_DRAIN_TIMEOUT', message }]);
   };

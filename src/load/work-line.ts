@@ -127,12 +127,6 @@ export class WorkLine {
     this.#pause(at);
   }
 
-  /** Whether the oldest work of the lane has waited for several slices. */
-  isBehind(lane: Lane): boolean {
-    const oldest = this.#lanes[lane].first;
-    return oldest !== undefined && this.#clock.now() - oldest.at > LINE.behindMs;
-  }
-
   /** Whether work that can be divided should let its rest wait. */
   get isSpent(): boolean {
     return this.#clock.now() >= this.#sliceEndsAt;
@@ -162,6 +156,10 @@ export class WorkLine {
   /** Whether anything waits that a stop has to run before its time counts. Effects are stored. */
   get hasBacklog(): boolean {
     return this.#lanes.some((lane, index) => index !== LANE.effects && lane.length > 0);
+  }
+
+  get hasEffects(): boolean {
+    return this.#lanes[LANE.effects].length > 0;
   }
 
   /** Calls `run` after the waiting messages, and after the turns that follow from them. */

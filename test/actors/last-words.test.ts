@@ -71,7 +71,7 @@ describe('the queue for a node on a slow link', () => {
 
   test.each([
     ['a disconnect', 500_000, 2_010, [14, 6]],
-    ['a stop', 100_000, 9_010, [14, 1]],
+    ['a stop', 60_000, 9_010, [8, 6]],
   ] as const)(
     'delays %s only up to its time limit, and the unsent messages are counted as lost',
     async (end, rate, limitMs, counts) => {

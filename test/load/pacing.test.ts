@@ -56,32 +56,15 @@ test('an import that keeps 20 creations open starts each step long before its de
   expect(await sim.settle(served.count({ in: 'paid' }))).toBe(400);
 });
 
-test('creations wait while the steps of earlier ones are behind', async () => {
-  const { sim, mails, ids, atRate } = await oneWorker();
-  let mostWaiting = 0;
-  let storedCount = 0;
-  await atRate(30, 12_000, (id) =>
-    mails.create(`m-${id}`, id, { timeoutMs: 1_000 }).then(
-      () => {
-        storedCount += 1;
-        mostWaiting = Math.max(mostWaiting, storedCount - ids().length);
-      },
-      () => {},
-    ),
-  );
-  await sim.advance(20_000);
-  expect(mostWaiting).toBeLessThan(60);
-});
-
-test('the stop of the last worker runs the actions that wait for the thread', async () => {
+test('the stop of the last worker runs the actions that wait for the thread, even beyond its limit', async () => {
   const { sim, mails, ids, cluster } = await oneWorker();
   // A short timeout lets the creations be confirmed long before their actions have run.
   await sim.settle(
-    Promise.all(range(120).map((id) => mails.create(`m-${id}`, id, { timeoutMs: 1_500 }))),
+    Promise.all(range(240).map((id) => mails.create(`m-${id}`, id, { timeoutMs: 1_500 }))),
   );
-  expect(ids().length).toBeLessThan(40);
+  expect(ids().length).toBeLessThan(60);
   await sim.settle(cluster('n2').stop());
-  expect(ids()).toHaveLength(120);
+  expect(ids()).toHaveLength(240);
 });
 
 test('a worker that joins repeats no action of one that has a backlog', async () => {

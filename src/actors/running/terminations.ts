@@ -13,8 +13,8 @@ export interface Terminable {
 export class Terminations {
   /** The asks in progress that have failed because of `shutDownAll`. */
   failedAsks = 0;
-  /** The sent messages that have arrived after that call, and so have become dead letters. */
-  lateSends = 0;
+  /** For each node, its sent messages that have arrived after that call, and are dead letters. */
+  readonly lateSends = new Map<string, number>();
   /** The servers whose `terminate` has not been called yet, or has not finished. */
   readonly #unfinished = new Set<Terminable>();
   /** The server whose `terminate` is on the call stack. */

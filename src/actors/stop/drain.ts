@@ -160,7 +160,7 @@ export class Drain implements DrainPhases {
 
   #isWaiting(): boolean {
     const isBeforeEnd = this.#stage < AFTER_HOOKS;
-    // After the limit, running work is awaited only once more, because hooks may have started some.
+    // After the limit, all running work is awaited once more, since hooks may start or release it.
     const first =
       this.leftMs > 0 || (this.#hasHooks && STAGES[this.#stage] === 'requests') ? 0 : FIRST_HOOK;
     const isLate =

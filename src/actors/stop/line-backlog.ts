@@ -1,7 +1,7 @@
 /** What a stop does about the work that waits in the line for the node's thread. */
 import type { WorkLine } from '../../load/work-line.ts';
-import type { Drain } from './drain.ts';
-import type { WorkSource } from './work-source.ts';
+import { type Drain, POLL_MS } from './drain.ts';
+import { hasOpen, type OpenWork, type WorkSource } from './work-source.ts';
 
 interface BacklogHost {
   readonly drain: Drain;
@@ -22,6 +22,9 @@ export class LineBacklog {
   readonly halfDone = new Set<object>();
   /** Those of them that the stop waits for. It is null until the waiting messages have run. */
   #awaited: object[] | null = null;
+  /** The entities whose effects waited at the end of the backlog. They extend the limit. */
+  #firstEffects: OpenWork[] | undefined;
+  #effectsUntil = 0;
   readonly #node: BacklogHost;
 
   constructor(node: BacklogHost) {
@@ -40,8 +43,14 @@ export class LineBacklog {
     },
     // The messages that are read later have only the time of other work.
     { stage: 'work', isAwaited: () => this.#node.waitingMessages > 0 },
-    // The last node has no successor that would run these soon.
-    { stage: 'work', name: 'entities whose actions wait', count: () => this.withEffects.size },
+    {
+      // The last node has no successor that would run these. Their steps no longer start, though.
+      stage: 'work',
+      name: 'entities whose actions wait',
+      count: () => this.withEffects.size,
+      poll: () => this.#pollEffects(),
+      extendsTo: () => this.#effectsUntil,
+    },
     // If that time is up, they still run before the hooks, because they would otherwise be lost.
     { stage: 'terminate', begin: () => this.#node.runWaitingMessages() },
   ];
@@ -54,6 +63,14 @@ export class LineBacklog {
       this.#awaited = [...this.halfDone];
       drain.checkNow?.();
     });
+  }
+
+  #pollEffects(): void {
+    if (this.isOpen) return;
+    const { drain, line } = this.#node;
+    this.#firstEffects ??= [...this.withEffects].map((each) => () => this.withEffects.has(each));
+    if (line.hasEffects && hasOpen(this.#firstEffects))
+      this.#effectsUntil = drain.elapsedMs + POLL_MS;
   }
 
   #poll(): void {

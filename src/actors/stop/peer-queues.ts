@@ -67,7 +67,7 @@ export class PeerQueues extends NodePart<QueuesHost> {
           if (!waiting.includes(peer)) this.#outgoing.delete(peer);
         for (const peer of waiting)
           this.#outgoing.getOrInsert(peer, this.#watch(peer, peer.outbox?.queuedBytes));
-        return this.node.drain.leftMs > 0 && this.#moving(this.#outgoing).length > 0;
+        return this.#moving(this.#outgoing).length > 0;
       },
     },
   ];

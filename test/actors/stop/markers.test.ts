@@ -126,3 +126,23 @@ test('a frozen peer delays `terminate` by a quarter of a short limit', async () 
   expect(await msUntilTerminate(sim, 'n1', stop)).toBeCloseTo(255);
   sim.thaw();
 });
+
+test("a peer that pauses does not use up the time of a singleton's `terminate`", async () => {
+  const { sim, actorsOf } = await services({ nodes: 3 });
+  const log: string[] = [];
+  for (const name of ['n1', 'n2']) {
+    actorsOf(name).behaviors.register('desk', {
+      init: () => log.push(`${name} loads`),
+      handleCall: () => [0, 0] as const,
+      handleCast: () => 0,
+      terminate: () => sleep(sim.node(name), 1_500).then(() => void log.push(`${name} has saved`)),
+    });
+    await sim.settle(actorsOf(name).singleton('desk'));
+    await sim.advance(3_000);
+  }
+  sim.freeze('n3');
+  sim.node('n1').clock.setTimeout(() => sim.thaw('n3'), 900);
+  await sim.settle(sim.node('n1').cluster.stop());
+  await sim.advance(1_000);
+  expect(log).toEqual(['n1 loads', 'n1 has saved', 'n2 loads']);
+});

@@ -177,24 +177,31 @@ test('a server whose mailbox outlasts the limit still has time for its `terminat
   const flushed: number[] = [];
   const ref = await spawnServer(made, 'audit', {
     handleCast: (_: unknown, count: number) => sleep(made.node, 100).then(() => count + 1),
-    terminate: (_: unknown, count: number) =>
-      sleep(made.node, 1_000).then(() => flushed.push(count)),
+    terminate: (_: unknown, count: number) => sleep(made.node, 400).then(() => flushed.push(count)),
   });
   for (let left = 120; left > 0; left -= 1) ref.send('row');
   await made.stop();
   expect([flushed, made.warnings]).toEqual([
-    [72],
-    [expect.stringContaining('(handlers of sent messages: 48)')],
+    [80],
+    [expect.stringContaining('(handlers of sent messages: 40)')],
   ]);
 });
 
-test('messages that reach a server during its `terminate` are counted in a warning', async () => {
-  const made = await site();
-  const ref = await spawnServer(made, 'audit', { terminate: () => sleep(made.node, 100) });
-  void sleep(made.node, 50).then(() => ref.send('row'));
-  await made.stop();
-  expect(made.warnings).toEqual([expect.stringContaining('was due are dead letters: 1.')]);
-});
+test.for([
+  ['another node are', 'n2', [expect.stringContaining('was due are dead letters: 1.')]],
+  ['its own node are not', 'n1', []],
+] as const)(
+  'messages to a terminating server from %s counted in a warning',
+  async ([, from, warnings]) => {
+    const made = await site(2);
+    const ref = await spawnServer(made, 'audit', { terminate: () => sleep(made.node, 100) });
+    await made.sim.settle(made.actorsOf('n1').register('audit', ref));
+    await made.sim.advance(50);
+    void sleep(made.node, 50).then(() => made.actorsOf(from).whereis('audit')?.send('row'));
+    await made.stop();
+    expect(made.warnings).toEqual(warnings);
+  },
+);
 
 test('an ask that begins to wait for a singleton during a stop causes no warning', async () => {
   const { sim, node, actorsOf, stop, warnings } = await site();

@@ -36,7 +36,7 @@ export class Drain implements DrainPhases {
   /** Set when the hooks begin. They have their whole time, even if the process was blocked. */
   #hooks: { readonly from: number; readonly areOwn: boolean } | undefined;
   /** What `beforeHooks` of each source has returned. */
-  readonly #beforeHooks = new Map<WorkSource, OpenWork[]>();
+  readonly #beforeHooks = new Map<WorkSource, OpenWork[] | undefined>();
   /** When the stop began, on the monotonic clock. Each backlog moves it forward. */
   #from = 0;
 
@@ -95,7 +95,7 @@ export class Drain implements DrainPhases {
   }
 
   get #deadlines(): StopDeadlines {
-    const lateMs = Math.max(this.#hooks?.from ?? 0, this.#extension(0, FIRST_HOOK));
+    const lateMs = Math.max(this.#hooks?.from ?? 0, extensionOf(this.#sourcesOf(0, FIRST_HOOK)));
     return stopDeadlines({ ...this.plan, lateMs, hasHooks: this.#hooks?.areOwn === true });
   }
 
@@ -159,33 +159,30 @@ export class Drain implements DrainPhases {
   }
 
   #isWaiting(): boolean {
-    const isBeforeEnd = this.#stage < AFTER_HOOKS;
-    // After the limit, all running work is awaited once more, since hooks may start or release it.
-    const first =
-      this.leftMs > 0 || (this.#hasHooks && STAGES[this.#stage] === 'requests') ? 0 : FIRST_HOOK;
-    const isLate =
-      isBeforeEnd && this.elapsedMs >= ENDLESS_SHARE * this.plan.limitMs && this.#hasHooks;
-    const due = this.#sources.filter(
-      (each) => stageOf(each) >= first && stageOf(each) <= this.#stage,
-    );
-    for (const source of isLate ? due : [])
-      if (source.beforeHooks)
-        this.#beforeHooks.getOrInsertComputed(source, () => source.beforeHooks?.() ?? []);
+    // After the limit, running work is awaited once more, since hooks may start or release it.
+    const awaitsWork = this.leftMs > 0 || (this.#stage === AFTER_HOOKS && this.#hasHooks);
+    const due = this.#sourcesOf(awaitsWork ? 0 : FIRST_HOOK, this.#stage + 1);
+    const isLate = this.elapsedMs >= ENDLESS_SHARE * this.plan.limitMs;
+    if (!isLate || this.#stage >= AFTER_HOOKS || !this.#hasHooks) return due.some(isAwaited);
+    // All parts must be taken at the same moment, even if the first source is still awaited.
+    for (const source of due)
+      if (!this.#beforeHooks.has(source)) this.#beforeHooks.set(source, source.beforeHooks?.());
     return due.some((source) => {
-      const part = isLate && this.#beforeHooks.get(source);
+      const part = this.#beforeHooks.get(source);
       return part ? hasOpen(part) : isAwaited(source);
     });
   }
 
-  get #stageLeftMs(): number {
-    if (this.#stage < FIRST_HOOK) return this.leftMs;
-    return Math.max(this.#deadlines.hooks, this.#extension(FIRST_HOOK)) - this.elapsedMs;
+  /** The sources of the stages from the index `first` up to, but without, `end`. */
+  #sourcesOf(first: number, end: number = STAGES.length): WorkSource[] {
+    return this.#sources.filter((source) => stageOf(source) >= first && stageOf(source) < end);
   }
 
-  /** The latest deadline that a source of these stages asks for. */
-  #extension(first: number, end = Infinity): number {
-    const sources = this.#sources.filter((each) => stageOf(each) >= first && stageOf(each) < end);
-    return Math.max(0, ...sources.map((source) => source.extendsTo?.() ?? 0));
+  get #stageLeftMs(): number {
+    if (this.#stage < FIRST_HOOK) return this.leftMs;
+    return (
+      Math.max(this.#deadlines.hooks, extensionOf(this.#sourcesOf(FIRST_HOOK))) - this.elapsedMs
+    );
   }
 
   #enter(stage: Stage): void {
@@ -227,4 +224,9 @@ function stageOf({ stage }: WorkSource): number {
 
 function isAwaited(source: WorkSource): boolean {
   return source.isAwaited?.() ?? (source.count?.() ?? 0) > 0;
+}
+
+/** The latest deadline that one of the sources asks for. */
+function extensionOf(sources: readonly WorkSource[]): number {
+  return Math.max(0, ...sources.map((source) => source.extendsTo?.() ?? 0));
 }

@@ -50,7 +50,7 @@ export function processSources(node: ActorNode, work: ProcessWork): WorkSource[]
       poll: endStreams,
     },
     ...handOver(node, work, () => hasPromises() || hasRequests()),
-    ...(requests ? [lateRequests(node, requests)] : []),
+    ...(requests ? lateRequests(node, requests) : []),
   ];
 }
 
@@ -108,13 +108,27 @@ function handOver(
 }
 
 /** An HTTP/2 server closes only after the node's last calls, which may be requests to it. */
-function lateRequests({ departures, drain, intake }: ActorNode, requests: SignalStop): WorkSource {
+function lateRequests(
+  { departures, drain, intake }: ActorNode,
+  requests: SignalStop,
+): WorkSource[] {
   let calls: OpenWork[] | undefined;
-  return {
-    stage: 'requests',
-    begin() {
-      calls = [...intake.openAsks(), ...departures.openWork()];
+  let haveHooksHadTime = false;
+  return [
+    {
+      stage: 'terminate',
+      begin() {
+        haveHooksHadTime = drain.leftMs > 0;
+      },
+      // A hook that hangs must not use up the time of those requests too.
+      poll: () => haveHooksHadTime && drain.leftMs === 0 && requests.needNode(),
     },
-    isAwaited: () => !calls || (drain.leftMs > 0 && hasOpen(calls)) || requests.needNode(),
-  };
+    {
+      stage: 'requests',
+      begin() {
+        calls = [...intake.openAsks(), ...departures.openWork()];
+      },
+      isAwaited: () => !calls || (drain.leftMs > 0 && hasOpen(calls)) || requests.needNode(),
+    },
+  ];
 }

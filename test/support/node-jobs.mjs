@@ -21,7 +21,12 @@ const machine = sequence()
   .done();
 
 Cluster.nodeDown$.subscribe(() => say('down'));
-await Cluster.start({ store: sqliteStore(join(folder, 'jobs.db')), port: Number(port), seeds });
+await Cluster.start({
+  store: sqliteStore(join(folder, 'jobs.db')),
+  port: Number(port),
+  seeds,
+  waitForNodes: 2,
+});
 const reports = entities(Cluster, defineKind({ name: 'reports', machine }));
 await reports.started;
 

@@ -3,6 +3,7 @@
  * awaits each call is thereby paced, and finds the work of the actions done. Otherwise it would
  * pile up steps that are stored as started, and whose deadlines run, long before they can start.
  */
+import { LINE } from '../../limits/line.ts';
 import { SERVICES } from '../../limits/services.ts';
 import type { Clock } from '../../ports.ts';
 import type { Queue } from './requests/queue.ts';
@@ -18,7 +19,8 @@ export function holdOutcomes(queue: Queue, count: number, clock: Clock): () => v
     const entry = queue.at(index);
     const caller = entry?.caller;
     if (!entry || !caller?.wait) continue;
-    until = Math.min(until, caller.wait.arrivedAt + SERVICES.lateShare * caller.wait.timeoutMs);
+    const { arrivedAt, timeoutMs } = caller.wait;
+    until = Math.min(until, arrivedAt + Math.min(SERVICES.lateShare * timeoutMs, LINE.maxHoldMs));
     entry.caller = {
       ...caller,
       settle(outcome) {

@@ -74,9 +74,18 @@ async function runRest(
   while (execution.hasEffectsToRun) {
     // What a stop waits for must not queue behind steps, which can move to another node.
     const holdsStop = lineBacklog?.isOpen && lineBacklog.halfDone.has(execution);
-    const hasRun = await new Promise<boolean>((resolve) =>
-      line.add(holdsStop ? LANE.asks : lane, () => resolve(Promise.try(runIfOwner))),
-    );
+    const hasRun = await new Promise<boolean>((resolve) => {
+      let isWaiting = true;
+      const run = () => {
+        if (!isWaiting) return;
+        isWaiting = false;
+        parts.hurryEffects = undefined;
+        resolve(Promise.try(runIfOwner));
+      };
+      // The calls to a moving shard wait for its entities, so those must not queue behind others.
+      parts.hurryEffects = () => line.add(LANE.asks, run);
+      line.add(holdsStop || parts.isLeaving() ? LANE.asks : lane, run);
+    });
     if (hasRun || !execution.hasEffectsToRun) continue;
     await parts.record.confirm();
     confirmedAt = momentOf(parts.host.clock);

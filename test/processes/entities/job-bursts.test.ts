@@ -10,22 +10,26 @@ import { Program } from '../../support/program.ts';
 const WORKER = fileURLToPath(new URL('../../support/node-jobs.mjs', import.meta.url));
 const JOBS = 500;
 
-async function startWorker(folder: string, ...seeds: string[]) {
-  const port = await freePort();
-  const program = new Program([WORKER, folder, String(port), ...seeds]);
+/** The workers wait for each other, so that no shard has to move during the burst. */
+async function startWorker(folder: string, port: number, seed: number) {
+  const program = new Program([WORKER, folder, String(port), `127.0.0.1:${seed}`]);
   onTestFinished(async () => {
     program.dispose();
     await program.exit();
   });
   const [, httpPort] = await program.until(/listening (\d+)\n/);
-  return { program, seed: `127.0.0.1:${port}`, url: `http://127.0.0.1:${httpPort}` };
+  return { program, url: `http://127.0.0.1:${httpPort}` };
 }
 
 test('during a burst of jobs that block for 50 ms, `/readyz` answers, no node is reported as down, and each step runs once', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-bursts-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const first = await startWorker(folder);
-  const workers = [first, await startWorker(folder, first.seed)];
+  const [one, other] = [await freePort(), await freePort()];
+  const workers = await Promise.all([
+    startWorker(folder, one, other),
+    startWorker(folder, other, one),
+  ]);
+  const [first] = workers;
   const output = () => workers.map(({ program }) => program.stdout).join('');
   const runs = () => output().match(/^ran \d+$/gm) ?? [];
 

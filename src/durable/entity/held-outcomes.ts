@@ -9,8 +9,8 @@ import type { Clock } from '../../ports.ts';
 import type { Queue } from './requests/queue.ts';
 
 /**
- * Holds those of the first `count` entries, but at most until half of a timeout has passed, because
- * a stored event must not look like a failure. The returned function releases them.
+ * Holds those of the first `count` entries, but at most for `LINE.maxHoldMs` or half of a timeout,
+ * because a stored event must not look like a failure. The returned function releases them.
  */
 export function holdOutcomes(queue: Queue, count: number, clock: Clock): () => void {
   let held: (() => void)[] | null = [];

@@ -17,7 +17,7 @@ import type { WorkLine } from '../../load/work-line.ts';
 import type { Bytes, Clock } from '../../ports.ts';
 import { Fifo } from '../../support/fifo.ts';
 import { type DataSink, readData, SYSTEM_ACTOR } from '../../wire/data.ts';
-import type { ActorTable } from './actor-table.ts';
+import type { ActorTable, LocalActor } from './actor-table.ts';
 import type { IncomingAsks } from './incoming-asks.ts';
 
 /** What the gates of one node share. */
@@ -38,7 +38,7 @@ interface Receiver extends Required<Omit<DataSink, 'asked' | 'handled'>> {
   readonly incomingAsks: Pick<IncomingAsks, 'fail'>;
   acceptsAsk(target: number, ask: number): boolean;
   countRefused(): void;
-  asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean]): void;
+  asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean, found?: LocalActor]): void;
   /** Null once the association is closed. */
   readonly outbox: object | null;
   readonly rejectLink: (() => void) | null;
@@ -85,10 +85,11 @@ export class MessageGate implements DataSink {
   asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void {
     // A stop tells the peer which asks it has accepted, and those include the waiting ones.
     const isAccepted = this.#to.acceptsAsk(target, ask);
+    const actor = this.#host.table.get(target);
     // The calls of services run in the slices of a line of their own.
-    const runsCode = target !== SYSTEM_ACTOR && !this.#host.table.get(target)?.measuresAsks;
+    const runsCode = target !== SYSTEM_ACTOR && !actor?.measuresAsks;
     const mayStart = runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
-    if (mayStart) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted);
+    if (mayStart) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted, actor);
     else if (runsCode && isAccepted) this.#waitOrRefuse(target, ask, timeoutMs, payload, bytes);
     else this.#wait(this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
   }

@@ -3,12 +3,20 @@ import { type StepOptions, sequence } from '../../../src/machine.ts';
 
 export const ABORT = { type: 'cancel', abort: true } as const;
 
+interface Call {
+  readonly signal: AbortSignal;
+  report(progress: unknown): void;
+  resolve(value: 1): void;
+  reject(error: Error): void;
+}
+
 export function uploads(options: StepOptions = {}) {
-  const calls: { signal: AbortSignal; resolve(value: 1): void; reject(error: Error): void }[] = [];
+  const calls: Call[] = [];
   const machine = sequence()
     .step(
       'upload',
-      ({ signal }) => new Promise((resolve, reject) => calls.push({ signal, resolve, reject })),
+      ({ signal, report }) =>
+        new Promise((resolve, reject) => calls.push({ signal, report, resolve, reject })),
       { minDelayMs: 20_000, maxDelayMs: 20_000, ...options },
     )
     .done();

@@ -11,6 +11,7 @@ import { KindNode } from '../entities/kind-node.ts';
 import { ABORT, uploads } from './abort.fixtures.ts';
 
 const REFUSED = Object.assign(new Error('429'), { delivered: 'no', retryable: true });
+const stoppedAt = (sent: number) => ({ outcome: 'cancelled', step: 'upload', progress: { sent } });
 
 async function started(options?: StepOptions) {
   const { calls, kind } = uploads(options);
@@ -21,6 +22,7 @@ async function started(options?: StepOptions) {
     calls,
     cancel: (abort?: unknown) => site.ask(kind, 'u', 'cancel', { abort }),
     retry: () => site.run(site.of(kind).retry('u', { event: ABORT })),
+    outcome: () => site.run(site.of(kind).get('u').result()),
     state: async () => {
       await site.sim.advance(1_000);
       return (await site.snapshot(kind, 'u')).value;
@@ -48,6 +50,41 @@ test.for([false, true])(
     expect([await state(), calls.length]).toEqual(['cancelled', 1]);
   },
 );
+
+test('the outcome of an aborted job contains the last report, even if it was not stored yet', async () => {
+  const { calls, cancel, state, outcome } = await started({ reportMs: 500 });
+  calls[0]?.report({ sent: 1 });
+  await state();
+  calls[0]?.report({ sent: 2 });
+  await cancel(true);
+  expect(await outcome()).toEqual(stoppedAt(2));
+});
+
+test('a job that is aborted in a backoff after a restart keeps the report of its failed attempt', async () => {
+  const { site, calls, cancel, state, outcome } = await started();
+  calls[0]?.report({ sent: 3 });
+  calls[0]?.reject(REFUSED);
+  await state();
+  await site.crash();
+  await cancel(true);
+  expect([await outcome(), calls.length]).toEqual([stoppedAt(3), 1]);
+});
+
+test('a halted job that is aborted with `retry` keeps its last stored report', async () => {
+  const { calls, retry, state, outcome } = await started({ retries: 0 });
+  calls[0]?.report({ sent: 4 });
+  await state();
+  calls[0]?.reject(new Error('504'));
+  await state();
+  await retry();
+  expect(await outcome()).toEqual(stoppedAt(4));
+});
+
+test('an aborted job that has reported nothing has neither `step` nor `progress` in its outcome', async () => {
+  const { cancel, outcome } = await started();
+  await cancel(true);
+  expect(await outcome()).toStrictEqual({ outcome: 'cancelled' });
+});
 
 test('`cancel` with `abort: true` waits for a running `atMostOnce` attempt', async () => {
   const { calls, cancel, state } = await started({ atMostOnce: true });
@@ -78,8 +115,8 @@ test.for([false, true])(
     const { of, dispose } = await testEntities({
       kinds: [kind],
       steps: {
-        upload: ({ signal }) =>
-          new Promise((resolve, reject) => calls.push({ signal, resolve, reject })),
+        upload: ({ signal, report }) =>
+          new Promise((resolve, reject) => calls.push({ signal, report, resolve, reject })),
       },
     });
     const actor = createActor(machine).start();
@@ -89,10 +126,11 @@ test.for([false, true])(
     });
     const upload = await of(kind).create('u');
     await expect.poll(() => calls.length).toBe(2);
+    for (const { report } of calls) report({ sent: 7 });
     actor.send(ABORT);
     await upload.ask(ABORT);
     for (const { resolve } of calls) resolve(1);
-    const output = { outcome: atMostOnce ? 'done' : 'cancelled' };
+    const output = atMostOnce ? { outcome: 'done' } : stoppedAt(7);
     expect([await upload.result(), actor.getSnapshot().output]).toEqual([output, output]);
   },
 );

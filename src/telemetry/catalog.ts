@@ -38,6 +38,12 @@ export const HISTOGRAMS = {
     description: 'How long an attempt of a step has waited for its permit',
     attributes: ['entity', 'step'],
   },
+  /** How long an item of a queue has waited, from its insert until its first call. */
+  'chartmesh.item.wait': {
+    unit: 's',
+    description: 'How long an item of a queue has waited for its first call',
+    attributes: ['entity'],
+  },
 } as const;
 
 /** Histograms of the calls of services, in seconds, by OpenTelemetry's conventions for RPC. */
@@ -101,6 +107,15 @@ export const COUNTERS = {
     unit: '{attempt}',
     description: 'Failed attempts of steps on this node',
     attributes: ['entity', 'step', 'outcome'],
+  },
+  /**
+   * Items that have left a queue on this node. `outcome` is `ok`, `duplicate`, or the reason of the
+   * dead letter, such as `item_failed`.
+   */
+  'chartmesh.item.outcomes': {
+    unit: '{item}',
+    description: 'Items that have left a queue on this node',
+    attributes: ['entity', 'outcome'],
   },
 } as const;
 

@@ -45,6 +45,7 @@ const DURATIONS = {
   delay: 'chartmesh.delay.lateness',
   store: 'chartmesh.store.duration',
   wait: 'chartmesh.step.wait',
+  item: 'chartmesh.item.wait',
   client: 'rpc.client.call.duration',
   server: 'rpc.server.call.duration',
 } as const;
@@ -62,6 +63,7 @@ export class Metrics {
   readonly #meter = metrics.getMeter('chartmesh');
   readonly #durations: Readonly<Record<Duration, Histogram>>;
   readonly #failedAttempts = this.#counter('chartmesh.step.failures');
+  readonly #endedItems = this.#counter('chartmesh.item.outcomes');
   readonly #ends: (() => void)[] = [];
 
   constructor(cluster: MeasuredCluster, inside: ActorInternals) {
@@ -73,6 +75,7 @@ export class Metrics {
       delay: this.#histogram('delay', LATE_BOUNDARIES),
       store: this.#histogram('store'),
       wait: this.#histogram('wait', LATE_BOUNDARIES),
+      item: this.#histogram('item', LATE_BOUNDARIES),
       client: this.#histogram('client', RPC_BOUNDARIES),
       server: this.#histogram('server', RPC_BOUNDARIES),
     };
@@ -87,6 +90,10 @@ export class Metrics {
 
   attemptFailed(attributes: Attributes): void {
     this.#failedAttempts.add(1, attributes);
+  }
+
+  itemEnded(attributes: Attributes): void {
+    this.#endedItems.add(1, attributes);
   }
 
   stop(): void {

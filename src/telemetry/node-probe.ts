@@ -105,6 +105,14 @@ export class NodeProbe implements Probe {
     this.#metrics.took('wait', waitedMs, { entity: kind, step });
   }
 
+  itemWaited(kind: string, waitedMs: number): void {
+    this.#metrics.took('item', waitedMs, { entity: kind });
+  }
+
+  itemEnded(kind: string, outcome: string): void {
+    this.#metrics.itemEnded({ entity: kind, outcome });
+  }
+
   store(operation: string, outcome: string, tookMs: number): void {
     this.#metrics.took('store', tookMs, { operation, ...endedAs(outcome) });
   }

@@ -12,6 +12,7 @@ import type { Clock, Random } from '../../ports.ts';
 import { onAbort } from '../../support/on-abort.ts';
 import { pause } from '../../support/timers.ts';
 import type { Poster } from '../inbox/poster.ts';
+import { type ItemSource, listBacklogs, listItems } from '../keyed/items-query.ts';
 import { isLimitName } from '../machine/limit.ts';
 import { changeStoredLimit } from '../permits/limit-queries.ts';
 import { countDirectly } from '../query/direct-count.ts';
@@ -26,7 +27,7 @@ const GUEST = {
 
 /** The parts of a running node or guest. */
 interface Running {
-  readonly poster: Pick<Poster, 'sessionFor'>;
+  readonly poster: Pick<Poster, 'sessionFor' | 'reader'>;
   readonly routes: Pick<Routes, 'isServed'>;
   readonly isGuest: boolean;
 }
@@ -65,6 +66,28 @@ export class DirectCalls {
       if ((filter.paths || isGuest) && routes.isServed(kind)) return null;
       const store = await poster.sessionFor(kind);
       return store && countDirectly({ store, clock: this.#host.clock }, kind, filter);
+    });
+  }
+
+  /** Resolves to null if a worker of the queue has to answer. @throws EntityError */
+  items(kind: string, args: object, options?: AskOptions) {
+    return this.#readItems(kind, options, (source) => listItems(source, args));
+  }
+
+  /** Resolves to null if a worker of the queue has to answer. @throws EntityError */
+  backlogs(kind: string, args: object, options?: AskOptions) {
+    return this.#readItems(kind, options, (source) => listBacklogs(source, args));
+  }
+
+  async #readItems<T>(
+    name: string,
+    options: AskOptions | undefined,
+    read: (source: ItemSource) => Promise<T>,
+  ): Promise<T | null> {
+    if (!this.#host.kinds().includes(name)) return null;
+    return this.#run([name], 'no', options, async ({ poster, routes }) => {
+      const store = routes.isServed(name) ? null : await poster.sessionFor(name);
+      return store && read({ ...poster.reader, kind: { name }, store, maxBytes: Infinity });
     });
   }
 

@@ -46,8 +46,8 @@ test('after an overflow, notified creations follow those that did not fit, and e
     room: async () => {},
   };
   const rows = [
-    { shard: 1, key: 'later', id: 2, status: null },
-    { shard: 2, key: 'dropped', id: 1, status: null },
+    { shard: 1, key: 'later', id: 2, status: null, state: null },
+    { shard: 2, key: 'dropped', id: 1, status: null, state: null },
   ];
   const store = {
     waitingKinds: async () => [{ kind: 'jobs', isParked: false }],

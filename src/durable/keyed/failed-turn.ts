@@ -1,0 +1,102 @@
+/** Decides what becomes of the items of a call that has failed, and of their key. */
+import { EntityError } from '../../errors/durable.ts';
+import { shortened, thrownText } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
+import { withoutUrlPasswords } from '../../redaction/redacted-text.ts';
+import { secretsIn, withoutQuoted } from '../../redaction/redaction.ts';
+import type { EffectHost } from '../executor/logic/effects.ts';
+import { isLastError, retryDelayMs, type StepRules } from '../machine/attempts.ts';
+import { now } from '../machine/now.ts';
+import type { Backlog } from './backlog.ts';
+import { isOwnKey, isShared } from './item.ts';
+import type { KeyContext } from './key-state.ts';
+import type { Item } from './outcomes.ts';
+import { forItem } from './turn.ts';
+
+export interface FailureRules {
+  readonly step: StepRules;
+  readonly mayFail: boolean;
+}
+
+export interface FailedTurn {
+  readonly host: EffectHost;
+  readonly backlog: Backlog;
+  /** The items of the call. There are none if the turn has failed outside a call. */
+  readonly items: readonly Item[];
+  readonly error: unknown;
+  /** True if the turn was started to retry the key's `failure`. */
+  readonly isRetry: boolean;
+}
+
+export interface TurnEnd {
+  readonly change: Partial<KeyContext>;
+  readonly follows: 'next' | 'backOff' | 'block';
+}
+
+const BLOCKED = {
+  text: 'it has no retries left, so its key is blocked, and the later items of that key wait',
+  hint: 'Fix the cause or drop() the item, and then call resume() for the key. To let a key go on by itself, set `mayFail: true`.',
+};
+
+export function afterFailure(rules: FailureRules, context: KeyContext, turn: FailedTurn): TurnEnd {
+  const { key: queueKey, failure } = context;
+  const { host, backlog, items, isRetry } = turn;
+  const [first] = items;
+  if (first === undefined) return withoutCall(context, turn);
+  const [item, key] = [`${first.row.id}`, backlog.keyOf(first)];
+  const attempt = failure?.item === item ? failure.attempts + 1 : 1;
+  const error = forItem(turn.error, key, attempt);
+  const isLast = isLastError(rules.step, attempt, error);
+  const isSplit = isLast && items.length > 1;
+  const delayMs = isLast ? 0 : retryDelayMs(rules.step, attempt, error, host.chance());
+  const retryAt = Math.ceil(now() + delayMs);
+  const next = isLast && !isSplit ? null : retryAt;
+  host.attemptFailed({ step: 'run', key, attempt, error, retryAt: next });
+  const cleared = isRetry ? { failure: null } : {};
+  if (isSplit)
+    return { change: { ...cleared, careful: { items: items.length, size: 1 } }, follows: 'next' };
+  const isOrdered = !isShared(queueKey) && !isOwnKey(queueKey);
+  if (isLast && (rules.mayFail || !isOrdered || fieldsOf(error).retryable === false)) {
+    first.outcome = { reason: 'item_failed', cause: error };
+    return { change: cleared, follows: 'next' };
+  }
+  const text = textOf(error, turn);
+  if (isShared(queueKey)) {
+    for (const each of items) backlog.moveAside(each, retryAt, text);
+    return { change: {}, follows: 'next' };
+  }
+  if (isLast) warnOfBlock(host, text);
+  // Of calls that ran side by side, the oldest is retried first.
+  const isKept = failure !== null && !isRetry && Number(failure.item) < first.row.id;
+  const change = {
+    failure: isKept ? failure : { item, attempts: attempt, error: text },
+    retryAt: Math.max(context.retryAt, retryAt),
+  };
+  return { change, follows: isLast ? 'block' : 'backOff' };
+}
+
+/**
+ * A turn that fails outside a call has waited too long for the store, which is no fault of the key.
+ * Or else the function `limit` has failed, or too many crashes have interrupted the turn.
+ */
+function withoutCall({ failure }: KeyContext, turn: FailedTurn): TurnEnd {
+  const { host, backlog, error } = turn;
+  if (fieldsOf(error).reason === 'timeout') return { change: {}, follows: 'next' };
+  const text = textOf(error, turn);
+  host.attemptFailed({ step: 'run', key: '', attempt: 1, error, retryAt: null });
+  warnOfBlock(host, text);
+  const item = `${backlog.first?.row.id ?? failure?.item ?? 0}`;
+  return { change: { failure: { item, attempts: 1, error: text } }, follows: 'block' };
+}
+
+/** The error as it is stored, without the secrets of the items. */
+function textOf(error: unknown, { host, items }: FailedTurn): string {
+  const inputs = items.map(({ read }) => read?.event.input);
+  const secrets = secretsIn(inputs, (name) => host.isSecret(name));
+  return shortened(withoutUrlPasswords(withoutQuoted(thrownText(error), secrets)));
+}
+
+function warnOfBlock(host: EffectHost, cause: string): void {
+  const options = { cause, subject: `The item for ${host.id}`, wording: BLOCKED };
+  host.warn(new EntityError(host.id, 'item_failed', 'maybe', options));
+}

@@ -1,0 +1,57 @@
+/** The store operations that show what waits in the inbox for the keys of a queue. */
+import type { InboxRow } from './entity-store.ts';
+
+export interface BacklogQuery {
+  readonly kind: string;
+  /** The first key that the page may have. Keys are ordered by their UTF-8 bytes. */
+  readonly from: string;
+  readonly maxKeys: number;
+  /**
+   * A key's rows are counted up to this number. The page also ends with the key at which the sum of
+   * its counts reaches this number, so that no statement reads a whole inbox.
+   */
+  readonly maxRows: number;
+}
+
+export interface StoredBacklog {
+  readonly key: string;
+  readonly count: number;
+  /** When the key's first row was inserted, in ms since 1970. */
+  readonly oldestAt: number;
+  readonly newestId: number;
+}
+
+export interface ItemQuery {
+  readonly kind: string;
+  readonly key: string;
+  readonly afterId: number;
+  readonly limit: number;
+}
+
+export interface Backlogs {
+  /** Returns a page of the keys that have inbox rows. Only an empty page marks the end. */
+  backlogs(query: BacklogQuery): Promise<readonly StoredBacklog[]>;
+  /**
+   * Returns a page of one key's inbox rows, in the order of their ids. A page of several rows is
+   * cut at `DURABLE.maxInboxBytes`, so only an empty page marks the end.
+   */
+  items(query: ItemQuery): Promise<readonly InboxRow[]>;
+}
+
+/** The smallest key that sorts after this one. A key contains no NUL. */
+export const keyAfter = (key: string): string => `${key}\u0001`;
+
+/** Builds a page of `backlogs`. `seek` returns the first backlog whose key is not below `from`. */
+export function walkBacklogs(
+  { from, maxKeys, maxRows }: BacklogQuery,
+  seek: (from: string) => StoredBacklog | undefined,
+): readonly StoredBacklog[] {
+  const page: StoredBacklog[] = [];
+  for (let [next, total] = [from, 0]; page.length < maxKeys && total < maxRows;) {
+    const found = seek(next);
+    if (found === undefined) break;
+    page.push(found);
+    [next, total] = [keyAfter(found.key), total + found.count];
+  }
+  return page;
+}

@@ -1,18 +1,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Runs kinds with faked steps on one simulated node, for ordinary tests of workflows. */
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { AddedTo, QueueKind } from '../../durable/define-queue.ts';
 import type { EntitiesOf } from '../../durable/entity-types.ts';
 import type { AnyKind } from '../../durable/kind.ts';
+import type { Queue } from '../../durable/queue-types.ts';
 import { fieldsOf } from '../../fields.ts';
 import { assertValid, SPAN } from '../clock/simulation-schema.ts';
 import { checkTestOptions } from '../explore/core/arguments.ts';
-import { assertListed } from '../explore/core/faked-kinds.ts';
 import type { Fakes } from '../explore/core/scenario.ts';
 import { TestNode } from './test-node.ts';
 import { TimeDriver } from './time-driver.ts';
 
-export interface TestEntitiesOptions<TKinds extends AnyKind = AnyKind> {
-  /** All kinds that take part. */
+export interface TestEntitiesOptions<TKinds extends AnyKind | QueueKind = AnyKind> {
+  /**
+   * All kinds and queues that take part. A queue calls its own function `run`, which counts as a
+   * fake. To replace it, list `definition.provide({ run })`.
+   */
   readonly kinds: readonly TKinds[];
   /**
    * A fake for each step and invoked promise, by its name in `setup({ actors })`, including those
@@ -23,10 +27,10 @@ export interface TestEntitiesOptions<TKinds extends AnyKind = AnyKind> {
    * is awaiting reject. Any other error fails the attempt. Before virtual time passes, a fake gets
    * one real second to settle. After that it counts as hanging, and its attempt can time out.
    */
-  readonly steps?: NoInfer<Fakes<TKinds, []>>;
+  readonly steps?: NoInfer<Fakes<Exclude<TKinds, QueueKind>, []>>;
 }
 
-export interface TestEntities<TKinds extends AnyKind = AnyKind> {
+export interface TestEntities<TKinds extends AnyKind | QueueKind = AnyKind> {
   /**
    * The entities of a kind, with the same methods as in production. Each call resolves once the
    * entities have done all the work that does not wait for a timer. `result()` also advances the
@@ -35,7 +39,12 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind> {
    * has passed 2,000 deadlines, or after about 20,000 deadlines of all entities. Waiting for a
    * limit's `rate` counts as a deadline too.
    */
-  of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
+  of<TKind extends Exclude<TKinds, QueueKind>>(kind: TKind): EntitiesOf<TKind>;
+  /**
+   * The methods of a queue in `kinds`, as in production. Each call resolves once all items have run
+   * that do not wait for a timer or for `resume`.
+   */
+  queue<TQueue extends Extract<TKinds, QueueKind>>(definition: TQueue): Queue<AddedTo<TQueue>>;
   /**
    * Lets virtual time pass. Every delay and retry that falls due in that period runs at its
    * scheduled time.
@@ -76,7 +85,7 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind> {
  *
  * @throws SimulationError `invalid_argument`, also for a step without a fake
  */
-export function testEntities<TKinds extends AnyKind>(
+export function testEntities<TKinds extends AnyKind | QueueKind>(
   options: TestEntitiesOptions<TKinds>,
 ): Promise<TestEntities<TKinds>>;
 export async function testEntities(options: object): Promise<object> {
@@ -86,7 +95,8 @@ export async function testEntities(options: object): Promise<object> {
   await driver.call(node.start());
   const dispose = async () => driver.stop();
   return {
-    of: ({ name }: AnyKind) => driven(node.of(assertListed(checked.kinds, name)), driver),
+    of: ({ name }: AnyKind) => driven(node.handleOf('of', name), driver),
+    queue: ({ name }: QueueKind) => driven(node.handleOf('queue', name), driver),
     skip: async (ms: number) => {
       assertValid('the time to skip', SPAN, ms);
       await driver.skip(ms);

@@ -1,8 +1,10 @@
 /** The simulated node of `testEntities`. It knows when virtual time can be skipped safely. */
+import type { QueueKind } from '../../durable/define-queue.ts';
 import { entities } from '../../durable/entities.ts';
-import type { EntitiesOf } from '../../durable/entity-types.ts';
-import type { AnyKind } from '../../durable/kind.ts';
+import type { Entities } from '../../durable/entity-types.ts';
+import { type AnyKind, definitionOf } from '../../durable/kind.ts';
 import type { CallState, RunArgs } from '../../durable/machine/attempts.ts';
+import { queue } from '../../durable/queues.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
@@ -32,6 +34,12 @@ interface Attempt {
   readonly patientUntil: number;
 }
 
+interface Handle {
+  /** The method of `testEntities` that returns the handle. */
+  readonly method: 'of' | 'queue';
+  readonly calls: Pick<Entities, 'started'>;
+}
+
 export class TestNode {
   /**
    * For each entity, in how many rounds it has written. That is about the number of its deadlines.
@@ -44,7 +52,7 @@ export class TestNode {
   readonly #permitWaits = new PermitWaits();
   readonly #kinds: readonly AnyKind[];
   readonly #sim: Simulation;
-  readonly #served = new Map<string, EntitiesOf<AnyKind>>();
+  readonly #served = new Map<string, Handle>();
   readonly #attempts = new Set<Attempt>();
   /** The aborted attempts that keep their permits until their fakes settle. */
   readonly #abandoned = new Set<Attempt>();
@@ -70,7 +78,12 @@ export class TestNode {
         storeOfKinds: observedStore(this.#sim.store, (session) => this.#observe(session)),
       }),
       onStart: ({ cluster }) => {
-        for (const kind of this.#kinds) this.#served.set(kind.name, entities(cluster, kind));
+        for (const kind of this.#kinds) {
+          const handle: Handle = definitionOf(kind).queue
+            ? { method: 'queue', calls: queue(cluster, kind as QueueKind) }
+            : { method: 'of', calls: entities(cluster, kind) };
+          this.#served.set(kind.name, handle);
+        }
       },
     });
   }
@@ -111,15 +124,18 @@ export class TestNode {
 
   start(): Promise<unknown> {
     this.#sim.start();
-    return Promise.all([...this.#served.values()].map(({ started }) => started));
+    return Promise.all([...this.#served.values()].map(({ calls }) => calls.started));
   }
 
   stop(): void {
     this.#sim.kill(NODE);
   }
 
-  of(kind: string): EntitiesOf<AnyKind> {
-    return this.#served.get(kind) as EntitiesOf<AnyKind>;
+  /** @throws SimulationError if the kind is not served, or belongs to the other method */
+  handleOf(used: Handle['method'], kind: string): object {
+    const { method, calls } = this.#served.get(assertListed(this.#kinds, kind)) as Handle;
+    if (method === used) return calls;
+    throw new SimulationError('invalid_argument', `pass '${kind}' to ${method}(), not ${used}()`);
   }
 
   /** The stored state of an entity (`kind/key`), for error messages. */

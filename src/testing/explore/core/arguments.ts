@@ -1,6 +1,6 @@
 /** Validates the arguments of `explore` and `testEntities`. */
 import * as v from 'valibot';
-import { isKind } from '../../../durable/kind.ts';
+import { definitionOf, isKind } from '../../../durable/kind.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { SimulationError } from '../../clock/simulation-error.ts';
 import {
@@ -66,7 +66,11 @@ export function checkArguments(given: object, exploreOptions: ExploreOptions): U
   if (exploreOptions.only && exploreOptions.replay !== undefined) {
     throw new SimulationError('invalid_argument', 'pass either `only` or `replay`');
   }
-  return withDistinctKinds(given as UntypedScenario);
+  const scenario = withDistinctKinds(given as UntypedScenario);
+  const queue = scenario.kinds.find((kind) => definitionOf(kind).queue);
+  if (queue === undefined) return scenario;
+  const problem = `explore cannot search the queue '${queue.name}': test it with testEntities`;
+  throw new SimulationError('invalid_argument', problem);
 }
 
 /** @throws SimulationError `invalid_argument` */

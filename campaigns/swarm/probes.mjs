@@ -3,7 +3,9 @@
 const QUIET_MS = 10_000;
 
 /** Also shows each write to `onWrite`, before the store gets it. */
-export function countStoreCalls({ sim: { store }, nodes }, onWrite) {
+export function countStoreCalls(world, onWrite) {
+  const { sim, nodes } = world;
+  const { store } = sim;
   const open = store.open.bind(store);
   store.open = async (cluster, clock) =>
     new Proxy(await open(cluster, clock), {
@@ -12,6 +14,7 @@ export function countStoreCalls({ sim: { store }, nodes }, onWrite) {
         return (...args) => {
           const load = nodes.get(clock.name)?.load;
           if (load) load.storeCalls += 1;
+          if (name === 'peek') world.count('reads ahead in the inbox: statements');
           if (name === 'write') onWrite(args[0]);
           return session[name](...args);
         };

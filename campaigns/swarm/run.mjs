@@ -27,7 +27,9 @@ import { shrink } from './shrink.mjs';
 
 const FAULTS = [...GENTLE, ...HARSH, STALL];
 /** Parts and bursts determine the rest of a plan, so they cannot be removed from it. */
-const REMOVABLE = [...FEATURES, ...FAULTS].filter((name) => ![...PARTS, 'burst'].includes(name));
+const REMOVABLE = [...FEATURES, ...FAULTS].filter(
+  (name) => ![...PARTS, 'burst', 'flood'].includes(name),
+);
 
 const options = readOptions({
   seeds: range(undefined),

@@ -39,6 +39,9 @@ export const SINCE_1_3 = ['forgetSoonerMs'];
 /** The feature that plan/fields.mjs adds, and that 1.3.0 lacks. */
 export const SINCE_2_0 = ['newField'];
 
+/** The feature that plan/floods.mjs adds. */
+const OF_FLOODS = ['flood'];
+
 /** The features that plan/links.mjs adds. */
 const OF_LINKS = ['slowLinks', 'slowNode'];
 
@@ -65,6 +68,7 @@ export const FEATURES = [
   ...SINCE_1_2,
   ...SINCE_1_3,
   ...SINCE_2_0,
+  ...OF_FLOODS,
   ...OF_LINKS,
 ];
 

@@ -61,7 +61,7 @@ function drawCreation(draw, kinds, index) {
 }
 
 /** The entities and calls that one job causes. */
-function costOf({ parts }, kinds) {
+export function costOf({ parts }, kinds) {
   const ofItem = (part) =>
     part.kind
       ? costOf(

@@ -6,6 +6,7 @@ import { withChanges } from './changes.mjs';
 import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
 import { withNewFields } from './fields.mjs';
+import { withFlood } from './floods.mjs';
 import { drawKind, drawLimit } from './kinds.mjs';
 import { withSlowLinks } from './links.mjs';
 import { drawOperations } from './operations.mjs';
@@ -32,7 +33,7 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const changed = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
   const timed = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
   const whole = withNewFields(createDraw(seededRandom(seed).fork('fields')), timed);
-  const slowed = withSlowLinks(seededRandom(seed).fork('links'), whole);
+  const slowed = withSlowLinks(seededRandom(seed).fork('links'), withFlood(whole));
   return without(slowed, [...lacks, ...omitted]);
 }
 

@@ -104,3 +104,11 @@ test('the queue holds at most 20,000 keys of each cause', async () => {
   await nextTick();
   expect([queue.size, queue.sizeOf('due')]).toEqual([60_000, 20_000]);
 });
+
+test('offered creations alternate with the oldest ones, and each is taken once', () => {
+  const { queue, fill, take } = queueOf();
+  fill('job', 4, 'creation');
+  for (const key of ['job3', 'unqueued0', 'unqueued1', 'unqueued2', 'unqueued3']) queue.offer(key);
+  expect(take(7).join(' ')).toBe('job3 job0 unqueued0 job1 unqueued1 job2 unqueued2');
+  expect([queue.take(), queue.size]).toEqual([{ key: 'unqueued3', hasRows: true }, 0]);
+});

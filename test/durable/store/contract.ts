@@ -16,6 +16,7 @@ import {
   type WaitingQuery,
   type WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
+import type { PeekQuery } from '../../../src/durable/store/inbox-peek.ts';
 import type { DeadLetterFilter } from '../../../src/durable/store/letters.ts';
 import { DURABLE } from '../../../src/limits/durable.ts';
 import { systemClock } from '../../../src/system/clock.ts';
@@ -931,6 +932,76 @@ export function storeContract(
       await send(['a', 'b'].flatMap((key) => Array(600).fill(newMessage(key, 'm'))));
       const places = ['a', 'b'].map((key) => ({ shard: SHARD, key }));
       expect([await on.park(KIND, places), await on.park(KIND, places)]).toEqual([1_000, 200]);
+    });
+  });
+
+  describe('a peek into the inbox', () => {
+    const ALL = [[1, Number.MAX_SAFE_INTEGER]] as const;
+    const PEEK = { kind: KIND, shards: [SHARD], ranges: ALL, limit: 99, withBodies: true };
+
+    /** Sends the rows one by one. `from` excludes the rows of other tests, which share the ids. */
+    async function filled(rows: readonly SentRow[]) {
+      const { on, send, read } = await post();
+      await send([newMessage('first', 'm')]);
+      for (const row of rows) await send([row]);
+      const [first] = (await read('first')).inbox;
+      const from = [[(first?.id ?? 0) + 1, Number.MAX_SAFE_INTEGER]] as const;
+      const peek = (changes: Partial<PeekQuery> = {}) =>
+        on.peek({ ...PEEK, ranges: from, ...changes });
+      return { on, peek, read };
+    }
+
+    test('returns the rows of the kind and the shards in id order, and only the ids of others', async () => {
+      const { on, peek, read } = await filled([
+        newMessage('z', 'one'),
+        newMessage('far', 'two', { shard: 1 }),
+        newMessage('any', 'three', { shard: -1 }),
+        newMessage('z', 'four', { kind: 'others' }),
+        newMessage('parked', 'five'),
+      ]);
+      await on.park(KIND, [{ shard: SHARD, key: 'parked' }]);
+      const rows = await peek();
+      expect(rows.map(({ key, body }) => [key, plain(body)])).toEqual([
+        ['z', 'one'],
+        [null, null],
+        ['any', 'three'],
+        [null, null],
+        [null, null],
+      ]);
+      const [{ id, at } = {}] = (await read('z')).inbox;
+      expect(rows[0]).toMatchObject({ id, at });
+    });
+
+    test('returns only the ranges, up to the limit, and bodies only if asked', async () => {
+      const { peek } = await filled([...'abcdef'].map((key) => newMessage(key, 'm')));
+      const [a = 0, , c = 0, , e = 0, f = 0] = (await peek()).map(({ id }) => id);
+      const ranges = [
+        [a, a],
+        [c, e],
+        [f + 1, f + 9],
+      ] as const;
+      const rows = await peek({ ranges, withBodies: false });
+      expect(rows.map(({ key, body }) => `${key} ${body}`)).toEqual([
+        'a null',
+        'c null',
+        'd null',
+        'e null',
+      ]);
+      expect((await peek({ ranges, limit: 2 })).map(({ key }) => key)).toEqual(['a', 'c']);
+      expect(await peek({ ranges: [] })).toEqual([]);
+    });
+
+    test('shows neither the keys nor the bodies of another cluster', async () => {
+      await filled([newMessage('secret', 'm')]);
+      const rows = await (await session()).peek({ ...PEEK, limit: 99_999 });
+      expect(rows.filter(({ key, body }) => key !== null || body !== null)).toEqual([]);
+    });
+
+    test('ends the page with the row at which its bodies reach the limit on bytes', async () => {
+      const half = 'x'.repeat(DURABLE.maxInboxBytes / 2);
+      const { peek } = await filled([...'abc'].map((key) => newMessage(key, half)));
+      expect((await peek()).map(({ key }) => key)).toEqual(['a', 'b']);
+      expect(await peek({ withBodies: false })).toHaveLength(3);
     });
   });
 

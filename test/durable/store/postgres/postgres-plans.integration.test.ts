@@ -94,6 +94,12 @@ describePostgres('the frequent statements read few rows', () => {
     const query = { kind: 'orders', isParked: false, shards: [3], after: null, limit: 10 };
     const [oldest] = (await session.waiting(query)).keys;
     expect((await session.waiting({ ...query, afterId: oldest?.id ?? 0 })).keys).toHaveLength(10);
+    const from = (oldest?.id ?? 0) + 100;
+    const ranges = [
+      [from, from],
+      [from + 50, Number.MAX_SAFE_INTEGER],
+    ] as const;
+    expect(await session.peek({ ...query, ranges, withBodies: true })).toHaveLength(10);
     expect(await session.park('orders', [{ shard: 3, key: 'o9001' }])).toBe(1);
     expect(await session.deadLetters('orders', 10)).toHaveLength(10);
     expect(await session.states('orders')).toEqual(['open']);

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
-import { DUE } from '../../../../src/durable/store/sqlite/sql.ts';
+import { DUE, PEEK } from '../../../../src/durable/store/sqlite/sql.ts';
 import { LIFE, newFile, sessionOf } from '../../../support/sqlite.ts';
 import { upTo } from '../../entities/entity-nodes.ts';
 import { newRecord } from '../contract.ts';
@@ -33,4 +33,14 @@ describe('a page of due entities on SQLite', () => {
     expect(rows).toBeGreaterThanOrEqual(40);
     expect(rows).toBeLessThanOrEqual(240);
   });
+});
+
+test('a peek into the inbox on SQLite seeks each range by id, and sorts nothing', async () => {
+  const database = openDatabase(newFile());
+  await (await sessionOf(sqliteStore(database))).close();
+  const values = { cluster: 'shop', kind: 'jobs', shards: '[1]', ranges: '[[1,9]]', limit: 9 };
+  const plan = JSON.stringify(database.prepare(`explain query plan ${PEEK}`).all(values));
+  database.close();
+  expect(plan).toContain('SEARCH i USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)');
+  expect(plan).not.toContain('TEMP B-TREE');
 });

@@ -52,7 +52,8 @@ function startProcess(flags = []) {
   };
 }
 
-async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap, workload }) {
+async function drain(producer, workers, serverPid, options) {
+  const { jobs, isHeld, weighsHeap, workload, hasNeighbours } = options;
   const all = (call) => Promise.all(workers.map((worker) => worker.call(call)));
   const totals = async () => {
     const [own, usages] = [await producer.call('usage'), await all('usage')];
@@ -67,7 +68,7 @@ async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap, w
   await until('balance', 60_000, () => producer.call('isReady'));
   const heapBefore = weighsHeap && sum(await all('liveHeap'));
   const before = await totals();
-  await producer.call('add');
+  await producer.call(hasNeighbours ? 'addBesideBurst' : 'add');
   if (weighsHeap) return { heapKb: (sum(await all('liveHeap')) - heapBefore) / jobs / 1_000 };
   if (isHeld) await all('release');
   await until('end of the jobs', LIMIT_MS, async () => sum(await all('finished')) >= jobs);
@@ -75,7 +76,11 @@ async function drain(producer, workers, serverPid, { jobs, isHeld, weighsHeap, w
   const after = await totals();
   const runs = (await all('runs')).flat().sort((a, b) => a[1] - b[1]);
   checkRuns(runs, jobs, workload === 'asks' ? jobs : SLOTS);
+  const waits = runs
+    .flatMap(([, at, , sentAt]) => (sentAt ? at - sentAt : []))
+    .sort((a, b) => a - b);
   return {
+    p95WaitMs: waits[Math.floor(0.95 * waits.length)],
     perSecond: (1_000 * jobs) / (after.at - before.at),
     cpuMs: (after.cpuMs - before.cpuMs) / jobs,
     workerMs: (after.workerMs - before.workerMs) / jobs,

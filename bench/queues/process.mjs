@@ -4,6 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { SYSTEMS } from './systems.mjs';
 
 const BATCH = 1_000;
+const NEIGHBOURS = 200;
 
 /** All processes of a machine share this clock. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;
@@ -24,11 +25,11 @@ function countStatements(dist) {
   };
 }
 
-async function work({ id }) {
+async function work({ id, sentAt }) {
   if (released) await released;
   const startedAt = now();
   await (options.jobMs > 0 ? sleep(options.jobMs) : nextTurn());
-  runs.push([id, startedAt, now()]);
+  runs.push([id, startedAt, now(), sentAt]);
 }
 
 const CALLS = {
@@ -50,6 +51,16 @@ const CALLS = {
       );
       await producer.add(ids.map((id) => ({ id, to: `user-${id}@example.com`, topic: 'news' })));
     }
+  },
+  /** Adds a burst to one key at once. Meanwhile 200 other keys get one item each, 10 ms apart. */
+  async addBesideBurst() {
+    const burst = Array.from({ length: options.jobs - NEIGHBOURS }, (_, id) => ({ id }));
+    const added = [producer.add(burst)];
+    for (let id = burst.length; id < options.jobs; id += 1) {
+      added.push(producer.add([{ id, key: `neighbour-${id}`, sentAt: now() }]));
+      await sleep(10);
+    }
+    await Promise.all(added);
   },
   usage() {
     const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();

@@ -1,4 +1,4 @@
-// Measures a backlog of jobs beside BullMQ, pg-boss, Graphile Worker and the last release.
+// Measures a backlog of jobs, and of a queue's items, beside BullMQ, pg-boss, Graphile Worker and the last release.
 // It needs Linux, PostgreSQL and, for BullMQ on Redis, the program redis-server.
 //   node bench/queues/run.mjs [--rounds 3] [--only drain] [--jobs 2000,20000] [--workers 1,3] [--alone]
 //     [--size 10000] [--small-heap]
@@ -20,6 +20,7 @@ const OWN = {
   system: 'chartmesh',
   dist: TODAYS_DIST,
 };
+const QUEUE = { ...OWN, name: 'queue, 200 keys', system: 'queue', keys: 200 };
 const ON_REDIS = 'BullMQ on Redis';
 const RIVALS = [
   { name: 'BullMQ on PostgreSQL', system: 'bullmq' },
@@ -27,7 +28,7 @@ const RIVALS = [
   { name: 'pg-boss', system: 'pgBoss' },
   { name: 'Graphile Worker', system: 'graphile' },
 ];
-const PARTS = { drain, use, posted, heap, loads, backlog };
+const PARTS = { drain, use, posted, heap, loads, backlog, items, neighbours, growth };
 const SMALL_HEAP = ['--max-semi-space-size=16', '--max-old-space-size=512'];
 
 const values = readOptions({
@@ -171,4 +172,47 @@ async function heap() {
   return [
     judged('kB of heap for a waiting job', { measured: rows.chartmesh.heapKb }, { atMost: 5 }),
   ];
+}
+
+async function items() {
+  const own = [
+    QUEUE,
+    { ...QUEUE, name: 'queue, no key', keys: 0 },
+    { ...QUEUE, name: 'queue, batch: 100', batch: 100 },
+  ];
+  const figures = ['perSecond', 'cpuMs', 'workerMs', 'rssMiB'];
+  const rows = await compare(
+    '20,000 empty items',
+    [...own, ...rivals()],
+    { jobs: 20_000 },
+    figures,
+  );
+  return own.flatMap(({ name, batch }) => {
+    const [rival, atLeast] = batch ? ['pg-boss', 1] : [ON_REDIS, 2];
+    const chartmesh = rows[name];
+    return [
+      ...ratioGoals(`rate of ${name}`, { ...rows, chartmesh }, 'perSecond', rival, { atLeast }),
+      judged(`MiB of ${name}`, { measured: chartmesh.rssMiB }, { atMost: 220 }),
+    ];
+  });
+}
+
+async function neighbours() {
+  const burst = { ...QUEUE, name: 'queue', keys: 1, jobs: 20_200, hasNeighbours: true };
+  const { queue } = await compare("200 keys beside one key's burst", [burst], {}, ['p95WaitMs']);
+  return [judged('their wait at p95, in ms', { measured: queue.p95WaitMs }, { atMost: 200 })];
+}
+
+/** Compares the CPU time of ten times the items, and of ten times the keys with 100 items each. */
+async function growth() {
+  const sizes = [
+    { ...QUEUE, jobs: 20_000 },
+    { ...QUEUE, name: 'ten times the items', jobs: 200_000 },
+    { ...QUEUE, name: 'ten times the keys', jobs: 200_000, keys: 2_000 },
+  ];
+  const rows = await compare('larger queues', sizes, {}, ['perSecond', 'cpuMs', 'rssMiB']);
+  return sizes.slice(1).map(({ name }) => {
+    const measured = (10 * rows[name].cpuMs) / rows[QUEUE.name].cpuMs;
+    return judged(`CPU time of ${name}`, { measured }, { atMost: 12 });
+  });
 }

@@ -51,6 +51,33 @@ const chartmesh = {
   },
 };
 
+/** A queue of chartmesh. The items go to `keys` keys in rotation, or have no key if that is 0. */
+const queue = {
+  async worker({ dist, url, slots, batch }, work) {
+    const { Cluster, defineQueue, limit, postgresStore, queue } = await loadBuild(dist);
+    const run = batch
+      ? async ({ items }) => {
+          for (const { input } of items) await work(input);
+        }
+      : ({ input }) => work(input);
+    const options = { limit: limit('jobs', { concurrency: slots }), timeoutMs: 600_000, batch };
+    const address = { host: '127.0.0.1', port: await freePort() };
+    await Cluster.start({ ...address, store: postgresStore(url), clusterSecret, logger: false });
+    await queue(Cluster, defineQueue({ name: 'jobs', run, ...options })).started;
+  },
+  async producer({ dist, url, keys }) {
+    const { createGuest, postgresStore, queue } = await loadBuild(dist);
+    const guest = await createGuest({ store: postgresStore(url), clusterSecret, logger: false });
+    const items = queue(guest, { name: 'jobs' });
+    await items.started;
+    const add = (item) => items.add(item, keys ? { key: item.key ?? `key-${item.id % keys}` } : {});
+    return {
+      add: (batch) => Promise.all(batch.map(add)),
+      isDrained: hasNoRow(url, 'select from chartmesh_inbox'),
+    };
+  },
+};
+
 async function bullmqOn({ load, url, socket }) {
   const { createPostgresBackend, Queue, Worker } = await load('bullmq');
   const connection = url ? { connectionString: url, migrate: true } : { path: socket };
@@ -137,4 +164,4 @@ const graphile = {
   },
 };
 
-export const SYSTEMS = { chartmesh, bullmq, pgBoss, graphile };
+export const SYSTEMS = { chartmesh, queue, bullmq, pgBoss, graphile };

@@ -837,10 +837,10 @@ export function storeContract(
         await send(places.map(([shard, key]) => newMessage(key, 'm', { shard })));
         await send([newMessage('a', 'm', { kind: 'others' })]);
         expect(await waitingKeys(on, { shards: [3, 1], limit })).toEqual([
-          { shard: -1, key: 'any', status: null },
-          { shard: 1, key: 'z', status: null },
-          { shard: 3, key: '\uffff', status: null },
-          { shard: 3, key: '😀', status: null },
+          { shard: -1, key: 'any', status: null, state: null },
+          { shard: 1, key: 'z', status: null, state: null },
+          { shard: 3, key: '\uffff', status: null, state: null },
+          { shard: 3, key: '😀', status: null, state: null },
         ]);
       },
     );

@@ -17,7 +17,7 @@ import {
   spawnChild,
 } from 'xstate';
 import { connect } from '../../src/client/index.ts';
-import { defineKind, entities } from '../../src/durable/index.ts';
+import { defineKind, defineQueue, entities, queue } from '../../src/durable/index.ts';
 import { validated } from '../../src/index.ts';
 import { reply, step, trackPresence } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
@@ -222,6 +222,16 @@ const WITHOUT_CONTEXT: Record<string, Place> = {
     });
     const thing = await entitiesOf(w, machine).create('k');
     await Promise.all([w.asEach(() => thing.ask(GO, LONG)), thing.ask({ type: 'open' }, LONG)]);
+  },
+  'the items of one key of a queue': (w) => {
+    const served = queue(w.there, defineQueue({ name: 'items', run: w.see }));
+    const items =
+      w.here === w.there ? served : queue(w.here, { name: 'items' }, { store: w.store });
+    return w.asEach((name) => items.add(name, { key: 'a' }));
+  },
+  'the schema of a queue': (w) => {
+    const items = queue(w.there, defineQueue({ name: 'items', schema: schemaOf(w.see), run() {} }));
+    return w.asEach((name) => items.add(name, { key: 'a' }));
   },
   'the steps of one entity': (w) => {
     const actors = { work: step(async () => w.see()) };

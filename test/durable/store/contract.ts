@@ -819,6 +819,47 @@ export function storeContract(
     });
   });
 
+  describe('the backlogs of keys', () => {
+    async function filled() {
+      const site = await post();
+      const keys = ['b', '😀', 'a', 'b', 'b', 'c', 'a'];
+      await site.send(keys.map((key, index) => newMessage(key, `${index}`)));
+      await site.send([newMessage('a', 'other', { kind: 'others' })]);
+      return site;
+    }
+
+    test.each([
+      [{}, ['a 2', 'b 3', 'c 1', '😀 1']],
+      [{ from: 'b' }, ['b 3', 'c 1', '😀 1']],
+      [{ from: 'b\u0001' }, ['c 1', '😀 1']],
+      [{ maxKeys: 1 }, ['a 2']],
+      [{ maxRows: 4 }, ['a 2', 'b 3']],
+      [{ from: 'b', maxRows: 2 }, ['b 2']],
+      [{ kind: 'none' }, []],
+    ])('with %j, are %j', async (changes, expected) => {
+      const { on } = await filled();
+      const page = await on.backlogs({ kind: KIND, from: '', maxKeys: 9, maxRows: 99, ...changes });
+      expect(page.map(({ key, count }) => `${key} ${count}`)).toEqual(expected);
+    });
+
+    test('have the time of the first row, and the id of the last even beyond the cap', async () => {
+      const { on, read } = await filled();
+      const { inbox } = await read('b');
+      expect(await on.backlogs({ kind: KIND, from: 'b', maxKeys: 1, maxRows: 1 })).toEqual([
+        { key: 'b', count: 1, oldestAt: inbox[0]?.at, newestId: inbox[2]?.id },
+      ]);
+    });
+
+    test('are listed in pages that begin after an id', async () => {
+      const { on } = await filled();
+      const query = { kind: KIND, key: 'b', limit: 2 };
+      const first = await on.items({ ...query, afterId: 0 });
+      const second = await on.items({ ...query, afterId: first[1]?.id ?? 0 });
+      const bodies = [first, second].map((page) => page.map(({ body }) => plain(body)));
+      expect(bodies).toEqual([['0', '3'], ['4']]);
+    });
+  });
+
   describe('the poll of the inbox', () => {
     test.each([1, 2, 99])(
       'finds each waiting key in the shards of this node, with a page limit of %d',
@@ -901,6 +942,17 @@ export function storeContract(
         'halted',
         'unreadable',
       ]);
+    });
+
+    test('reports the state of each receiver that exists', async () => {
+      const { on, write, send } = await post();
+      await write('held', { columns: newColumns({ state: 'paused' }) });
+      await write('was', { body: null, columns: newColumns({ state: 'forgotten' }) });
+      await send(['held', 'new', 'was'].map((key) => newMessage(key, 'm')));
+      for (const cursor of [{}, { afterId: 0 }]) {
+        const { keys } = await on.waiting({ ...POLL, ...cursor });
+        expect(keys.map(({ state }) => state)).toEqual(['paused', null, null]);
+      }
     });
 
     test('lists parked messages separately from the others, while a read still returns both', async () => {

@@ -100,6 +100,10 @@ describePostgres('the frequent statements read few rows', () => {
       [from + 50, Number.MAX_SAFE_INTEGER],
     ] as const;
     expect(await session.peek({ ...query, ranges, withBodies: true })).toHaveLength(10);
+    const backlogs = { kind: 'orders', from: 'o9001', maxKeys: 3, maxRows: 10 };
+    expect(await session.backlogs(backlogs)).toHaveLength(3);
+    const items = { kind: 'orders', key: 'o9001', afterId: 0, limit: 10 };
+    expect(await session.items(items)).toHaveLength(1);
     expect(await session.park('orders', [{ shard: 3, key: 'o9001' }])).toBe(1);
     expect(await session.deadLetters('orders', 10)).toHaveLength(10);
     expect(await session.states('orders')).toEqual(['open']);

@@ -230,7 +230,10 @@ const WITHOUT_CONTEXT: Record<string, Place> = {
     return w.asEach((name) => items.add(name, { key: 'a' }));
   },
   'the schema of a queue': (w) => {
-    const items = queue(w.there, defineQueue({ name: 'items', schema: schemaOf(w.see), run() {} }));
+    const items = queue(
+      w.there,
+      defineQueue({ name: 'items', schema: schemaOf(w.see) as never, run() {} }),
+    );
     return w.asEach((name) => items.add(name, { key: 'a' }));
   },
   'the steps of one entity': (w) => {

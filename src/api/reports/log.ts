@@ -198,15 +198,18 @@ function describeAttempt(event: AttemptEvent, redact: Redact): string {
   return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;
 }
 
-function attemptRemedy({ error, retryAt, hasAdvanced }: AttemptEvent): string {
+function attemptRemedy({ error, retryAt, hasAdvanced, isItem }: AttemptEvent): string {
   // A timeout after a checkpoint is how a long step works, so the error's hint does not apply.
   if (hasAdvanced && retryAt !== null) {
     const next = `It has saved a new checkpoint, so its retries start over. The next attempt continues from there at ${dateText(retryAt)}.`;
     return [ignoredRetryAfter(error), next].filter(Boolean).join(' ');
   }
+  const ending = isItem
+    ? 'The item becomes a dead letter, or blocks its key.'
+    : "The entity halts, unless `onError` or the step's `mayFail` handles the error.";
   const next =
     retryAt === null
-      ? "It is not retried. The entity halts, unless `onError` or the step's `mayFail` handles the error."
+      ? `It is not retried. ${ending}`
       : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
   return [hintOf(error), ignoredRetryAfter(error), next].filter(Boolean).join(' ');
 }

@@ -2,8 +2,9 @@
 import { EntityError } from '../../errors/durable.ts';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
+import { unquotedText, withQuotable } from '../../redaction/quoted-secrets.ts';
 import { withoutUrlPasswords } from '../../redaction/redacted-text.ts';
-import { secretsIn, withoutQuoted } from '../../redaction/redaction.ts';
+import { secretsIn } from '../../redaction/redaction.ts';
 import type { EffectHost } from '../executor/logic/effects.ts';
 import { isLastError, retryDelayMs, type StepRules } from '../machine/attempts.ts';
 import { now } from '../machine/now.ts';
@@ -45,13 +46,15 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
   if (first === undefined) return withoutCall(context, turn);
   const [item, key] = [`${first.row.id}`, backlog.keyOf(first)];
   const attempt = failure?.item === item ? failure.attempts + 1 : 1;
-  const error = forItem(turn.error, key, attempt);
+  const inputs = items.map(({ read }) => read?.event.input);
+  const secrets = secretsIn(inputs, (name) => host.isSecret(name));
+  const error = withQuotable(forItem(turn.error, key, attempt), secrets);
   const isLast = isLastError(rules.step, attempt, error);
   const isSplit = isLast && items.length > 1;
   const delayMs = isLast ? 0 : retryDelayMs(rules.step, attempt, error, host.chance());
   const retryAt = Math.ceil(now() + delayMs);
   const next = isLast && !isSplit ? null : retryAt;
-  host.attemptFailed({ step: 'run', key, attempt, error, retryAt: next });
+  host.attemptFailed({ step: 'run', key, attempt, error, retryAt: next, isItem: true });
   const cleared = isRetry ? { failure: null } : {};
   if (isSplit)
     return { change: { ...cleared, careful: { items: items.length, size: 1 } }, follows: 'next' };
@@ -60,7 +63,7 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
     first.outcome = { reason: 'item_failed', cause: error };
     return { change: cleared, follows: 'next' };
   }
-  const text = textOf(error, turn);
+  const text = textOf(error);
   if (isShared(queueKey)) {
     for (const each of items) backlog.moveAside(each, retryAt, text);
     return { change: {}, follows: 'next' };
@@ -82,18 +85,16 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
 function withoutCall({ failure }: KeyContext, turn: FailedTurn): TurnEnd {
   const { host, backlog, error } = turn;
   if (fieldsOf(error).reason === 'timeout') return { change: {}, follows: 'next' };
-  const text = textOf(error, turn);
-  host.attemptFailed({ step: 'run', key: '', attempt: 1, error, retryAt: null });
+  const text = textOf(error);
+  host.attemptFailed({ step: 'run', key: '', attempt: 1, error, retryAt: null, isItem: true });
   warnOfBlock(host, text);
   const item = `${backlog.first?.row.id ?? failure?.item ?? 0}`;
   return { change: { failure: { item, attempts: 1, error: text } }, follows: 'block' };
 }
 
-/** The error as it is stored, without the secrets of the items. */
-function textOf(error: unknown, { host, items }: FailedTurn): string {
-  const inputs = items.map(({ read }) => read?.event.input);
-  const secrets = secretsIn(inputs, (name) => host.isSecret(name));
-  return shortened(withoutUrlPasswords(withoutQuoted(thrownText(error), secrets)));
+/** The error as it is stored, without the secrets of its items. */
+function textOf(error: unknown): string {
+  return shortened(withoutUrlPasswords(unquotedText(thrownText(error), error)));
 }
 
 function warnOfBlock(host: EffectHost, cause: string): void {

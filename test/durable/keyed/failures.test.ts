@@ -17,7 +17,7 @@ describe('an item that fails', () => {
     expect(await hooks.list({ in: 'blocked' })).toMatchObject([
       {
         key: 'a',
-        context: { failure: { item: first?.id, attempts: 2, error: 'Error: status 503' } },
+        context: { failure: { item: first?.id, attempts: 2, error: 'status 503' } },
       },
     ]);
     expect(logged.at(-1)).toMatch(/hooks\.queue\/a.*blocked.*resume\(\)/s);
@@ -70,14 +70,22 @@ describe('an item that fails', () => {
     expect(await site.letters()).toEqual(['1 item_failed']);
   });
 
-  test('has the secrets of its input removed from the stored error', async () => {
-    const run = () => Promise.reject(new Error('hunter2-secret is wrong'));
-    const { add, hooks, logged } = await startQueue({ retries: 0, run });
-    await add('a', [{ password: 'hunter2-secret' }]);
-    const shown = JSON.stringify([await hooks.list(), await hooks.items('a'), logged]);
-    expect(shown).toContain('is wrong');
-    expect(shown).not.toContain('hunter2');
-  });
+  test.each([false, true])(
+    'with mayFail: %s, has its secrets hidden in errors',
+    async (mayFail) => {
+      const run = () => Promise.reject(new Error('hunter2-secret is wrong'));
+      const { add, hooks, logged } = await startQueue({ retries: 0, mayFail, run });
+      await add('a', [{ password: 'hunter2-secret' }]);
+      const shown = JSON.stringify([
+        await hooks.list(),
+        await hooks.items('a'),
+        await hooks.deadLetters(),
+        logged,
+      ]);
+      expect(shown).toContain('is wrong');
+      expect(shown).not.toContain('hunter2');
+    },
+  );
 });
 
 describe('an item that may not run', () => {

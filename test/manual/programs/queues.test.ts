@@ -40,7 +40,7 @@ async function deliver(answer: (response: ServerResponse) => void) {
 describe('the webhooks of the guide to queues are delivered again', () => {
   test('after a Retry-After in seconds', async () => {
     const [first = 0, second] = await deliver((to) =>
-      to.writeHead(429, { 'retry-after': 3 }).end(),
+      to.writeHead(429, { 'retry-after': '3' }).end(),
     );
     expect(second).toBeGreaterThan(first + 2_900);
   });

@@ -32,11 +32,11 @@ test.for([
 
 test('the inbox is read ahead only while creations back up, and again in the next burst', async () => {
   const { sim, add, until, passing, started, peekedAt } = await reportingService();
-  await add(reportsOf('few', 40));
-  await until(() => started.length === 40);
+  await add(reportsOf('few', 90));
+  await until(() => started.length === 90);
   expect(peekedAt).toEqual([]);
   await add(reportsOf('bulk', 300));
-  await until(() => started.length === 340);
+  await until(() => started.length === 390);
   const count = peekedAt.length;
   await sim.advance(10_000);
   expect([count > 0, peekedAt.length - count]).toEqual([true, 0]);
@@ -98,6 +98,17 @@ test.for(['stop', 'kill'] as const)(
     expect(stored.size).toBeLessThan(1_200);
   },
 );
+
+test('a worker reads ahead only a second after it has acquired its shards', async () => {
+  const { sim, add, until, peekedAt } = await reportingService();
+  sim.stop('worker');
+  await sim.advance(15_000);
+  await add(reportsOf('bulk', 400));
+  const startedAt = sim.clock.now();
+  sim.start('worker');
+  await until(() => peekedAt.length > 0);
+  expect(Math.floor(((peekedAt[0] ?? 0) - startedAt) / 1_000)).toBe(1);
+});
 
 test('a job that waited for its permit before a restart runs before the later jobs of its group', async () => {
   const { sim, add, until, started, stored } = await reportingService({

@@ -22,6 +22,14 @@ groups:
           summary: '{{ $value | printf "%.0f" }} {{ $labels.entity }} do not fit their machine'
           description: "See why with `chartmesh doctor`. Correct the migration, or roll back."
 
+      - alert: ChartmeshKeysBlocked
+        expr: max by (job, entity) (chartmesh_queue_blocked) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value | printf "%.0f" }} keys of {{ $labels.entity }} are blocked'
+          description: "See their errors with `chartmesh doctor`, remove the causes, then use `chartmesh resume`."
+
       - alert: ChartmeshDeadLetters
         expr: max by (job, entity) (chartmesh_entity_dead_letters) > 0
         for: 5m

@@ -5,6 +5,7 @@ import { missingRoom, orRoom } from './call/room-target.ts';
 import { findTarget } from './call/targets.ts';
 import { doctor } from './inspect/doctor.ts';
 import { history } from './inspect/history.ts';
+import { items } from './inspect/items.ts';
 import { discard, resend } from './inspect/letters.ts';
 import { pause, resume } from './inspect/limits.ts';
 import { ls } from './inspect/ls.ts';
@@ -48,6 +49,7 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     console: page,
     ls,
     show,
+    items,
     history,
     snapshot,
     watch,

@@ -17,6 +17,7 @@ Inspect:
   chartmesh ls names             the actors that are registered under a name
   chartmesh ls limits [KIND]     the limits of steps, with running and waiting steps, and pauses
   chartmesh show KEY|NODE        the details of one entity, actor or node, such as what it awaits
+  chartmesh items QUEUE[/KEY]    a queue's keys by backlog, or a key's items, which it can --drop
   chartmesh history ENTITY       an entity's stored transitions, with event, sender and new state
   chartmesh snapshot TARGET      the state of an actor, an entity or a room
   chartmesh watch TARGET         prints the current state, and then a line for each transition
@@ -33,13 +34,15 @@ Manage entities:
   chartmesh reopen ENTITY|KIND   moves finished entities --from a final state --to an active one
   chartmesh forget ENTITY        erases an entity or a room; with --purge, also waiting messages
 
-Manage dead letters, feeds and limits:
+Manage dead letters, feeds, limits and queues:
   chartmesh resend KIND [ID]     resends the dead letters of a KIND or an ENTITY, or one by its ID
   chartmesh discard KIND [ID]    deletes the dead letters of a KIND or an ENTITY, or one by its ID
   chartmesh backfill KIND FEED   adds the current state of each stored entity to a feed
   chartmesh drop-feed KIND FEED  removes a feed that the kind no longer declares
   chartmesh pause LIMIT          keeps the steps of a limit from starting; --for sets a duration
   chartmesh resume LIMIT         ends a pause, including one caused by a provider's Retry-After
+  chartmesh pause QUEUE/KEY      keeps the items of one key from starting
+  chartmesh resume QUEUE/KEY     continues a key that is paused, blocked or in a backoff
 
 Deploy:
   chartmesh check MODULE         before a deploy: checks stored entities against their machines
@@ -98,6 +101,8 @@ Options for managing entities and limits:
   --accept NAME,NAME     \`reopen\` accepts these risks listed in its plan, such as a second charge
   --purge                \`forget\` also erases the messages that wait for the entity
   --for TIME             \`pause\` ends by itself after this time, such as 10m
+  --drop ID|all          \`items\` makes a dead letter of one item of a key, or of all
+  --configure JSON       \`items\` replaces the settings of a key, such as '{"perKey":5}'
 
 Options for deploys and stores:
   --kind NAME            \`check\` and \`migrate\` handle only this kind; may be repeated

@@ -51,7 +51,7 @@ export class ConsoleLog {
   }
 
   #action({ user, action, place, body }: Use, outcome: object): void {
-    const { keys, step, event, limit, ms } = fieldsOf(body);
+    const { keys, step, event, limit, ms, control } = fieldsOf(body);
     const { machine, key, value: _, ...filter } = place;
     const target = {
       kind: machine?.replace(/^entity:/, ''),
@@ -61,6 +61,7 @@ export class ConsoleLog {
       step,
       limit,
       ms,
+      control,
     };
     const fields = { user, action, ...target, event: fieldsOf(event).type, ...outcome };
     const given = Object.entries(fields).filter(([, value]) => value !== undefined);

@@ -10,6 +10,7 @@ import {
   sendMany,
   takeLetters,
 } from './actions/many.ts';
+import { control } from './actions/queue-keys.ts';
 import { schedule } from './actions/schedule.ts';
 import { forget, repair, repairPlan, resolve, retry, runNow, send } from './actions/single.ts';
 import type { Drawings } from './drawing/drawings.ts';
@@ -69,6 +70,7 @@ export const ROUTES = {
   'letter-ids': read(letterIds),
   reveal: { ...read(reveal), right: 'reveal' },
   schedule: action('send', schedule),
+  control: action('send', control),
   retry: action('retry', retry),
   resolve: action('resolve', resolve),
   'repair-plan': action('repair', repairPlan),

@@ -82,6 +82,8 @@ export interface StoredTrouble {
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;
   readonly feeds: readonly FeedLag[];
+  /** Only for a queue. */
+  readonly blockedKeys?: BlockedKeys | undefined;
   /** Shortened retentions that do not yet apply to all data. Missing if there are none. */
   readonly shortenings?: readonly PendingShortening[] | undefined;
   /** Only for a kind with a `schedule`, once its scheduler has started. */
@@ -91,6 +93,15 @@ export interface StoredTrouble {
    * node of their own.
    */
   readonly unserved?: readonly Unserved[] | undefined;
+}
+
+/** The keys of a queue that wait for `resume`, because an item has no retries left. */
+export interface BlockedKeys {
+  readonly count: number;
+  /** When the first of them was blocked, in milliseconds since 1970. */
+  readonly since: number | null;
+  /** Some of them, with their redacted errors. */
+  readonly keys: readonly { readonly key: string; readonly error: string }[];
 }
 
 /** A kind that has entities or messages in a store, and no node. */
@@ -147,6 +158,7 @@ export interface StoredState {
 export interface StoredInstances {
   readonly storeId: string;
   readonly mayAlwaysFail: boolean;
+  readonly isQueue?: boolean;
   /** The kind's `version` on this node. */
   readonly version: number;
   readonly minorVersion?: number | undefined;

@@ -201,6 +201,12 @@ export const STORE_GAUGES = {
     description: 'Records that are incompatible with their machine',
     attributes: ['entity'],
   },
+  /** Keys of a queue that wait for `resume`, because an item has no retries left. */
+  'chartmesh.queue.blocked': {
+    unit: '{key}',
+    description: 'Keys of a queue that are blocked by an item without retries left',
+    attributes: ['entity'],
+  },
   /** Messages that entities have refused, and that the store keeps as dead letters. */
   'chartmesh.entity.dead_letters': {
     unit: '{message}',

@@ -42,6 +42,10 @@ function byKind(field: 'halted' | 'unreadable' | 'deadLetters' | 'late' | 'oldVe
   };
 }
 
+const blockedKeys: Read = ({ entity, trouble }, report) => {
+  if (trouble?.blockedKeys) report(trouble.blockedKeys.count, { entity });
+};
+
 const stuckByState: Read = ({ entity, stuck }, report) => {
   for (const [state, count] of stuck) report(count, { entity, state });
 };
@@ -78,6 +82,7 @@ export const TROUBLE_GAUGES: readonly (readonly [MetricName, Read])[] = [
   ['chartmesh.entity.late', byKind('late')],
   ['chartmesh.entity.outdated', byKind('oldVersions')],
   ['chartmesh.entity.stuck', stuckByState],
+  ['chartmesh.queue.blocked', blockedKeys],
   ['chartmesh.feed.waiting', waitingByFeed],
   ['chartmesh.feed.lag', lagByFeed],
   ['chartmesh.entity.unserved', unserved],

@@ -7,7 +7,7 @@ import type { Plan } from '../../src/console/protocol/actions.ts';
 import type { Place } from '../../src/console/protocol/place.ts';
 import { RIGHTS } from '../../src/console/protocol/views.ts';
 import { ROUTES } from '../../src/console/routes.ts';
-import { defineKind, entities, limits } from '../../src/durable/index.ts';
+import { defineKind, defineQueue, entities, limits, queue } from '../../src/durable/index.ts';
 import { cron, sequence } from '../../src/machine.ts';
 import { until } from '../support/until.ts';
 import { ADMIN, consoleOf, type Sent } from './client.ts';
@@ -34,6 +34,7 @@ const hookKind = defineKind({
     })
     .done(),
 });
+const pings = defineQueue({ name: 'pings', run() {} });
 const reads = (...places: readonly Place[]): Row => ({
   right: null,
   requests: () => places.map((place) => ({ place })),
@@ -117,6 +118,14 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   keys: reads({ ...charges, status: 'halted' }),
   'letter-ids': reads(orders),
   reveal: { right: 'reveal', requests: () => [{ place: { ...orders, key: 'blocked' } }] },
+  control: {
+    right: 'send',
+    requests: async () => {
+      await queue(shop.cluster, { name: 'pings' }).pause('acme');
+      const place = { machine: 'entity:pings.queue', key: 'acme' };
+      return [{ place, body: { control: { type: 'resume' } } }];
+    },
+  },
   retry: onCharge('retry', () => ({})),
   resolve: onCharge('resolve', async (key) => {
     const idempotencyKey = (await shop.charges.get(key).snapshot())?.steps?.[0]?.key;
@@ -158,6 +167,7 @@ beforeAll(async () => {
   };
   await entities(shop.cluster, defineKind(reports)).started;
   await entities(shop.cluster, hookKind).started;
+  await queue(shop.cluster, pings).started;
   blockedCharge = await shop.block('blocked', { provider: 'leaks' });
   await (await shop.place('paid')).ask({ type: 'pay' });
   await shop.reaches('paid', 'shipping');

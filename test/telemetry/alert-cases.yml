@@ -37,6 +37,23 @@ tests:
               description: "See why with `chartmesh doctor`. Correct the migration, or roll back."
   - interval: 1m
     input_series:
+      - series: 'chartmesh_queue_blocked{job="shop", instance="a", entity="hooks.queue"}'
+        values: 3x5
+      - series: 'chartmesh_queue_blocked{job="shop", instance="b", entity="hooks.queue"}'
+        values: 3x5
+      - series: 'chartmesh_queue_blocked{job="shop", instance="a", entity="mails.queue"}'
+        values: 0x5
+    alert_rule_test:
+      - { alertname: ChartmeshKeysBlocked, eval_time: 0m, exp_alerts: [] }
+      - alertname: ChartmeshKeysBlocked
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { job: shop, entity: hooks.queue, severity: critical }
+            exp_annotations:
+              summary: 3 keys of hooks.queue are blocked
+              description: "See their errors with `chartmesh doctor`, remove the causes, then use `chartmesh resume`."
+  - interval: 1m
+    input_series:
       - series: 'chartmesh_entity_dead_letters{job="shop", instance="a", entity="orders"}'
         values: 3x5
       - series: 'chartmesh_entity_dead_letters{job="shop", instance="b", entity="orders"}'

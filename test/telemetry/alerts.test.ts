@@ -1,7 +1,7 @@
 /** The alert rules of the package, with the names and values of the real exporter. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { defineKind, entities } from '../../src/durable/index.ts';
+import { defineKind, defineQueue, entities, queue } from '../../src/durable/index.ts';
 import { limit, sequence } from '../../src/machine.ts';
 import { pathOf, RULES, shop } from './alerts.fixtures.ts';
 
@@ -9,7 +9,11 @@ const rules = readFileSync(RULES, 'utf8');
 const alertsIn = (text: string) => [...new Set(text.match(/\bChartmesh[A-Z]\w+/g))];
 
 test('the Prometheus exporter provides each metric and label that the alert rules use', async () => {
-  const lines = await (await shop()).scrape();
+  const { scrape, cluster } = await shop();
+  const run = () => Promise.reject(new Error('503'));
+  await queue(cluster, defineQueue({ name: 'hooks', retries: 0, run })).add(1, { key: 'acme' });
+  await expect.poll(scrape).toContain('chartmesh_queue_blocked{entity="hooks.queue"} 1');
+  const lines = await scrape();
   expect(lines).toContain('chartmesh_entity_stuck{entity="orders",state="packing"} 1');
   expect(lines).toContainEqual(expect.stringMatching(/^chartmesh_feed_waiting{.*"mail"} [1-9]/));
   const used = [...rules.matchAll(/expr: \w+ by \(job, (.*?)\) \((\w+)/g)];

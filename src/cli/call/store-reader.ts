@@ -9,11 +9,14 @@ import { deferredIn, delayIn, invocationsIn, linksIn } from '../../durable/admin
 import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
 import { readOf } from '../../durable/entity/kind/read-of.ts';
 import { RecordForm } from '../../durable/executor/record-form.ts';
+import { QUEUE_SUFFIX } from '../../durable/keyed/item.ts';
+import { listBacklogs, listItems } from '../../durable/keyed/items-query.ts';
 import { listOldestFirst } from '../../durable/query/oldest-first.ts';
 import { isCut, valueIn } from '../../durable/query/stored-states.ts';
 import { EnvelopeCodec } from '../../durable/record/envelope.ts';
 import type { StoreSession } from '../../durable/store/entity-store.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 import { failureIn } from '../../inventory/failed-jobs.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { positionText } from '../../inventory/machine-record.ts';
@@ -31,7 +34,9 @@ import type {
   InstanceQuery,
 } from '../../operations/inventory/reader.ts';
 import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import type { KeySource } from '../../operations/queue-keys.ts';
 import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
+import { redactedText } from '../../redaction/redacted-text.ts';
 import { isSecretName, shown } from '../../redaction/redaction.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { ListFilter } from './arguments.ts';
@@ -78,7 +83,7 @@ export class StoreReader implements Reader {
       const { states: rows, halted } = await this.#store.count(name);
       // The current version of the kind is unknown without its machine. Assuming version 1 means
       // that no record is counted as outdated.
-      const kind = { name, version: 1, feeds: [] };
+      const kind = { name, version: 1, feeds: [], queue: await this.queue(name) };
       const trouble = await new KindHealth(kind, this.#store, systemClock).get();
       const states: Record<string, MachineTotal['states'][string]> = {};
       for (const { state, count, since, isCapped } of rows) {
@@ -103,6 +108,26 @@ export class StoreReader implements Reader {
       });
     }
     return { nodes: [], machines };
+  }
+
+  /**
+   * Undefined unless the kind is a queue. Any kind may have a name that ends in `.queue`, so one of
+   * its records decides, if it has any.
+   */
+  async queue(kind: string): Promise<KeySource | undefined> {
+    if (!kind.endsWith(QUEUE_SUFFIX) || !this.#kinds.includes(kind)) return undefined;
+    const [machine, store, isSecret] = [PREFIX + kind, this.#store, this.#isSecret];
+    const view = async (key: string) => (await this.find(key, { machines: [machine] }))[0];
+    const [first] = (await this.list({ machine })).rows;
+    const { turns, lastTurn } = fieldsOf(first && (await view(first.key))?.context);
+    if (first && (turns === undefined || lastTurn === undefined)) return undefined;
+    const source = { kind: { name: kind }, store, form, isSecret, maxBytes: Infinity };
+    return {
+      ...{ kind, view },
+      backlogs: (from, limit) => listBacklogs(source, { from, limit }),
+      items: (key, page) => listItems(source, { key, ...page }),
+      hide: (text) => redactedText(text, isSecret),
+    };
   }
 
   async chart(): Promise<undefined> {

@@ -8,13 +8,17 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
 import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
 import { pauseText } from '../../operations/diagnosis/limit-findings.ts';
+import { pauseKey, resumeKey } from '../../operations/queue-controls.ts';
 import { durationText } from '../../support/durations.ts';
 import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
+import { findQueue } from '../call/queue-target.ts';
 import { operatorOf } from '../call/targets.ts';
 import { changeInStore } from '../stores/stored-limits.ts';
 import { readDuration } from '../terminal/durations.ts';
+import { UsageError } from '../terminal/failures.ts';
+import { sayOutcome } from './items.ts';
 
 class UnlistedLimitsError extends ClusterError {
   readonly code = 'UNLISTED_LIMITS';
@@ -61,12 +65,15 @@ class UnstoredLimitError extends ClusterError {
 }
 
 export const pause: Command = {
-  takes: ['LIMIT'],
+  takes: ['LIMIT|QUEUE/KEY'],
   own: ['duration'],
   read: async (call) => pauseArgs(call),
   run: async (call) => {
     const { guest, target: name, options } = call;
     const args = pauseArgs(call);
+    const { source, key } = await keyIn(call);
+    if (source && args.ms !== undefined) throw new UsageError('--for applies only to a limit');
+    if (source) return sayOutcome(call, await pauseKey(source, key));
     const earlier = (await limits(guest).list(options)).find((each) => each.name === name)?.paused;
     await limits(guest)
       .pause(name, { ...options, ...args })
@@ -82,8 +89,10 @@ export const pause: Command = {
 };
 
 export const resume: Command = {
-  takes: ['LIMIT'],
+  takes: ['LIMIT|QUEUE/KEY'],
   run: async (call) => {
+    const { source, key } = await keyIn(call);
+    if (source) return sayOutcome(call, await resumeKey(source, key, systemClock));
     await limits(call.guest)
       .resume(call.target, call.options)
       .catch((error: unknown) => changeUnlisted(call, error, 'resume'));
@@ -96,6 +105,12 @@ export const resume: Command = {
     return isStored;
   },
 };
+
+/** `source` is undefined unless the target is a key of a queue. A limit may have a queue's name. */
+async function keyIn(call: Call) {
+  const found = call.target.includes('/') ? await findQueue(call, call.target) : undefined;
+  return { source: found?.source, key: found?.key ?? '' };
+}
 
 function pauseArgs(call: BaseCall) {
   const ms = call.flags.for === undefined ? undefined : readDuration('for', call.flags.for);

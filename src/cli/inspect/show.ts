@@ -4,6 +4,7 @@ import type { AskOptions } from '../../actors/association/association.ts';
 import { isActorName } from '../../actors/names/entry.ts';
 import { entities } from '../../durable/entities.ts';
 import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
+import { QUEUE_SUFFIX } from '../../durable/keyed/item.ts';
 import { limits } from '../../durable/limits.ts';
 import { storedHistory } from '../../durable/query/history.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
@@ -17,15 +18,18 @@ import {
   type FoundView,
   InventoryReader,
 } from '../../operations/inventory/reader.ts';
+import { type KeySource, readKey } from '../../operations/queue-keys.ts';
 import { elapsedText } from '../../support/durations.ts';
 import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { isServed, kindOfMachine } from '../call/kind-names.ts';
 import { lookForNode } from '../call/nodes.ts';
+import { findQueueAmongOthers, findStoredQueue } from '../call/queue-target.ts';
 import type { Reader } from '../call/reader.ts';
 import { unservedErrors } from '../selection/selection.ts';
 import { NotFoundError } from '../terminal/failures.ts';
+import { keyLines } from './items.ts';
 import { waitingError, waitingErrorOf } from './not-shown.ts';
 import { type Shown, viewLines } from './view-lines.ts';
 
@@ -46,6 +50,12 @@ export const show: Command = {
     const { guest, target, options } = call;
     const node = lookForNode(guest, target);
     if (node) return showNode(call, node);
+    const queue = target.includes('/') ? await findQueueAmongOthers(call, target) : undefined;
+    if (queue?.key) {
+      const page = { key: queue.key, limit: MAX_LETTERS };
+      const { length } = await queue.source.calls.deadLetters(page, options);
+      return showKey(call, queue.source, queue.key, length);
+    }
     const reader = new InventoryReader(guest);
     const found = await findViews(call, reader).catch((error: unknown) => {
       throw error instanceof NotKnownError ? new NotKnownError(target, error.nodes) : error;
@@ -66,6 +76,11 @@ export const show: Command = {
     const { target, reader, session, options } = call;
     const [, kind = '', key = ''] = /^([^/]+)\/(.+)$/s.exec(target) ?? [];
     const [view] = await reader.find(key, { machines: [`entity:${kind}`] });
+    const queue = !view || kind.endsWith(QUEUE_SUFFIX) ? await findStoredQueue(call) : undefined;
+    if (queue?.key) {
+      const { length } = await session.deadLetters(queue.source.kind, MAX_LETTERS, { key });
+      return showKey(call, queue.source, key, length);
+    }
     if (view === undefined) {
       const waiting = waitingError(session, { kind, key, hasWorker: false });
       throw (await waiting.catch(() => undefined)) ?? notFound(target);
@@ -82,6 +97,15 @@ export const show: Command = {
     print(call, { view, work, chart: undefined, hasHistory, isFromStore: true }, letters.length);
   },
 };
+
+async function showKey(call: BaseCall, source: KeySource, key: string, deadLetters: number) {
+  const [row, target] = [await readKey(source, key), `${source.kind}/${key}`];
+  if (row.state === null && row.count + deadLetters === 0) {
+    const hint = 'Check the spelling. A key is deleted after an hour without items.';
+    throw new NotFoundError(`${target} was not found`, hint);
+  }
+  printWithLetters({ ...call, target }, keyLines(source.kind, row), row, deadLetters);
+}
 
 async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['machines']) {
   const { target, options } = call;
@@ -136,9 +160,9 @@ async function lettersTo(
   );
 }
 
-function print({ target, printer }: BaseCall, found: Found, deadLetters: number) {
+function print(call: BaseCall, found: Found, deadLetters: number) {
   const { view, work } = found;
-  const lines = viewLines({ ...found, id: target, now: systemClock.wallNow() });
+  const lines = viewLines({ ...found, id: call.target, now: systemClock.wallNow() });
   const isAwaiting = work.some(({ awaited }) => awaited !== undefined);
   const trace = kindOfMachine(view.machine ?? '') && traceOf(view);
   const facts = {
@@ -146,6 +170,15 @@ function print({ target, printer }: BaseCall, found: Found, deadLetters: number)
     ...(trace && { trace }),
     ...(isAwaiting && { work, blockers: blockersIn(work) }),
   };
+  printWithLetters(call, lines, facts, deadLetters);
+}
+
+function printWithLetters(
+  { target, printer }: BaseCall,
+  lines: readonly string[],
+  facts: object,
+  deadLetters: number,
+) {
   if (deadLetters === 0) return printer.say(lines, facts);
   const count = `${deadLetters}${deadLetters === MAX_LETTERS ? ' or more' : ''}`;
   const letters = `dead letters: ${count}; see them with: chartmesh ls dead-letters ${quoted(target)}`;

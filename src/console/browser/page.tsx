@@ -2,12 +2,14 @@
  * Chooses the API route and the page component for a `Place`, which is a parsed address of the
  * console.
  */
+
 import { isInstance, kindOf, type Place } from '../protocol/place.ts';
 import type {
   ClusterView,
   FeedsView,
   GroupsView,
   InstanceView,
+  KeyView,
   LettersView,
   LimitsView,
   MachineView,
@@ -28,6 +30,7 @@ import { LettersPage } from './views/letters.tsx';
 import { LimitsPage } from './views/limits.tsx';
 import { MachinePage } from './views/machine.tsx';
 import { OverviewPage, UnservedTile } from './views/overview.tsx';
+import { KeyPage } from './views/queue-keys.tsx';
 import { SearchPage } from './views/search.tsx';
 import { ServicePage } from './views/service.tsx';
 import { ServicesPage } from './views/services.tsx';
@@ -47,6 +50,7 @@ export function Page({ place, view }: { place: Place; view: unknown }) {
     case 'machine':
       return <MachinePage view={view as MachineView} place={place} />;
     case 'instance':
+      if ((view as Partial<KeyView>).items) return <KeyPage view={view as KeyView} place={place} />;
       return <InstancePage view={view as InstanceView} />;
     case 'search':
       return <SearchPage view={view as SearchView} place={place} />;

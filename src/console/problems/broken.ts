@@ -150,6 +150,11 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Omit<Problem, 'ti
     }
     case 'removed_state':
       return { kind: 'unreadable', since: null, place: { machine, state: finding.state } };
+    case 'blocked_keys': {
+      const key = finding.count === 1 ? finding.keys[0]?.key : undefined;
+      const target = key === undefined ? { state: 'queue.blocked' } : { key };
+      return { kind: 'blocked', since: finding.since, place: { machine, ...target } };
+    }
     case 'dead_letters':
       return { kind: 'dead', since: null, place: { view: 'dead-letters', machine } };
     case 'late':

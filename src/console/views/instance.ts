@@ -15,15 +15,17 @@ import { logicName } from '../../inventory/labels.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { callsToConfirm, keptOutputText } from '../../operations/interventions.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
+import { isQueue } from '../../operations/inventory/totals.ts';
 import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
 import { shown } from '../../redaction/redaction.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
 import type { FoundView, MachineTotal } from '../problems/source.ts';
 import { kindOf } from '../protocol/place.ts';
-import type { InstanceView, Missing, Revealed, Status, Work } from '../protocol/views.ts';
+import type { InstanceView, KeyView, Missing, Revealed, Status, Work } from '../protocol/views.ts';
 import { firstBlocker } from './blockers.ts';
 import { type Call, chartOf, entityIn, missingMachine, senderIn, totalOf } from './call.ts';
 import { lettersOf } from './letters.ts';
+import { keyView } from './queue-keys.ts';
 import { unquotedHistory } from './quoted.ts';
 import { rerunOf } from './rerun.ts';
 import { rowOf } from './rows.ts';
@@ -33,10 +35,11 @@ import { QUICKLY } from './world.ts';
 
 const MAX_LETTERS = 10;
 
-export async function instance(call: Call): Promise<InstanceView | Missing> {
+export async function instance(call: Call): Promise<InstanceView | KeyView | Missing> {
   const { world, place, user, blockers } = call;
   const total = totalOf(call, place.machine);
   if (!total) return missingMachine(call);
+  if (isQueue(total)) return keyView(call);
   const { machine } = total;
   const kind = kindOf(machine);
   const isEntity = kind !== undefined;

@@ -3,7 +3,7 @@
 import { DEBOUNCED_SUFFIX } from '../../durable/record/debounced-parent.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
-import { versionGroupsOf } from '../../operations/inventory/totals.ts';
+import { isQueue, versionGroupsOf } from '../../operations/inventory/totals.ts';
 import { failureOf } from '../access/failure.ts';
 import { machineFindingsOf } from '../problems/findings.ts';
 import { kindOf, type Place, queryOf } from '../protocol/place.ts';
@@ -13,6 +13,7 @@ import { failedJobsOf } from './failed-jobs.ts';
 import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { atMostOnceCauses, obstaclesIn, withObstacles } from './obstacles.ts';
+import { backlogsOf, withKeyFacts } from './queue-keys.ts';
 import { withDetails } from './row-details.ts';
 import { listRows, needsScan, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { isAbortable, summaryOf } from './states.ts';
@@ -32,9 +33,11 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   const atMostOnce = atMostOnceCauses(call, [total]);
   const mayFinish = chart.states.some(({ type }) => type === 'final');
   const lastHour = total.queue && mayFinish && world.lastHour(kindOf(total.machine) ?? '');
+  const backlogs = isQueue(total) && queryOf(place).size === 1 && backlogsOf(call);
   const page = await pageOf(call, chart).then(
     async (found) => {
       const rows = await withBlockers(call, found.rows);
+      if (isQueue(total)) return { ...found, rows: await withKeyFacts(call, rows) };
       return { ...found, rows: total.queue ? await withDetails(call, chart, rows) : rows };
     },
     (error: unknown) => ({ failure: failureOf(error, world.hide).error.message }),
@@ -62,6 +65,8 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
       schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },
     }),
     ...(lastHour && { lastHour: await lastHour }),
+    ...(isQueue(total) && { isQueue: true }),
+    ...(backlogs && { backlogs: await backlogs }),
     page,
   };
 }

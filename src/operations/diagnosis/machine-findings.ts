@@ -7,6 +7,7 @@ import type { FailingStep } from '../../inventory/failing-steps.ts';
 import { distinctWarnings, type KindWarning } from '../../inventory/kind-warnings.ts';
 import type { PendingShortening } from '../../inventory/shortening.ts';
 import {
+  type BlockedKeys,
   type FeedLag,
   LAGGING_MS,
   LONG_STATE,
@@ -37,6 +38,7 @@ export type MachineFinding = { readonly machine: string } & (
       readonly isAtLeast: boolean;
       readonly key: string;
     }
+  | ({ readonly type: 'blocked_keys' } & BlockedKeys)
   | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
@@ -125,6 +127,9 @@ export function ownFindingsOf(
     }),
     { type: 'halted', machine, count: halted, causes: causesOf(false) },
     { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
+    ...(trouble?.blockedKeys
+      ? [{ type: 'blocked_keys', machine, ...trouble.blockedKeys } as const]
+      : []),
     ...failedJobsIn(total, machines),
     { type: 'dead_letters', machine, count: deadLetters },
     ...failing.map((step) => ({ type: 'failed_attempts', machine, ...step }) as const),
@@ -176,7 +181,7 @@ export function isFault(type: MachineFinding['type']): boolean {
  * `--strict`, and its Prometheus alert, if it has one, is critical.
  */
 export function isCritical(type: MachineFinding['type']): boolean {
-  return ['halted', 'unreadable', 'removed_state', 'unserved'].includes(type);
+  return ['halted', 'unreadable', 'removed_state', 'unserved', 'blocked_keys'].includes(type);
 }
 
 /**

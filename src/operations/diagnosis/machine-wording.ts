@@ -83,6 +83,20 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
         'They take no events, and a retry fails. Run `chartmesh check MODULE`, with the file that exports the kind, and deploy the migration that it advises.',
         `such as ${kind}/${to.quote(finding.key)}`,
       );
+    case 'blocked_keys': {
+      const { count, keys } = finding;
+      const id = keys[0] ? quoted(`${kind}/${keys[0].key}`) : `${name}/KEY`;
+      const all = count > 1 ? `. To resume all: chartmesh send ${name} resume --state blocked` : '';
+      return says(
+        `${number(count)} ${plural(count, 'key is', 'keys are')} blocked by an item without retries left`,
+        isConsole
+          ? 'Open a key, fix the cause or drop the item, and then resume the key.'
+          : `Fix the cause, or drop the item with \`chartmesh items ${id} --drop ID\`. Then run: chartmesh resume ${id}${all}`,
+        ...keys
+          .slice(0, isConsole ? 1 : undefined)
+          .map(({ key, error }) => `key ${to.quote(key)}: ${to.quote(error)}`),
+      );
+    }
     case 'dead_letters':
       return says(
         `${number(finding.count)} in the dead letters`,

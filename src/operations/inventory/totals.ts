@@ -62,6 +62,10 @@ export interface MachineTotal extends MachineCounts {
   readonly nodes: readonly NodeId[];
 }
 
+export function isQueue({ serving }: MachineTotal): boolean {
+  return serving?.some((node) => node.isQueue) ?? false;
+}
+
 /** The id of a kind's store. */
 export function storeOf({ serving }: MachineTotal): string {
   return serving?.[0]?.storeId ?? '';

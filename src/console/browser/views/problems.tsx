@@ -12,6 +12,7 @@ import { href } from '../parts/navigation.ts';
  */
 const SEVERE: readonly Problem['kind'][] = [
   'halted',
+  'blocked',
   'failed',
   'unreadable',
   'unserved',

@@ -2,6 +2,8 @@
  * `chartmesh move` between real databases. `test/compatibility/move.test.ts` tests killing the
  * command in the middle of a move.
  */
+import { fileURLToPath } from 'node:url';
+import { openWebhooks } from '../../support/webhook-queue.ts';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
@@ -93,6 +95,31 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
       refusal('The `tx` of its posts and of its feed handlers will belong to the new database.', 2),
     );
     expect(await pay(from.store, 7)).toBe(12);
+  });
+
+  test('a queue keeps its items, pauses and blocks through `copy`, `check` and `move`', async () => {
+    const [file, from, to] = [newFile(), await newDatabase(), await newDatabase()];
+    const before = await openWebhooks(sqliteStore(file));
+    await before.hooks.pause('globex');
+    await before.add('globex', 2);
+    await before.block('acme', 2);
+    await before.cluster.stop();
+    const url = `${from.url}Copy`;
+    const module = fileURLToPath(new URL('../../cli/webhook-kind.mjs', import.meta.url));
+    for (const words of [
+      ['copy', file, url],
+      ['check', module, '--store', url, '--require-entities'],
+      ['move', 'webhooks.queue', '--store', url, '--to', to.url, '--yes'],
+    ]) {
+      expect(await callProgram(words), words[0]).toMatchObject({ code: 0 });
+    }
+    const { hooks, receiver, cli } = await openWebhooks(to.store);
+    expect((await cli('items', 'webhooks')).stdout).toMatch(/globex +2 .*paused\n.*acme +2 .*blocked/);
+    const [failed] = await hooks.items('acme');
+    expect((await cli('show', 'webhooks/acme')).stdout).toContain(`--drop ${failed?.id}\n`);
+    receiver.isRepaired = true;
+    for (const key of ['acme', 'globex']) await cli('resume', `webhooks/${key}`);
+    await expect.poll(() => receiver.delivered).toEqual(['acme 0', 'acme 1', 'globex 0', 'globex 1']);
   });
 
   test('the paused scheduler of a kind moves with the kind, even if the move is interrupted and repeated', async () => {

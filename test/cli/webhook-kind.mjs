@@ -1,0 +1,3 @@
+import { defineQueue } from '../../src/durable/index.ts';
+
+export const webhooks = defineQueue({ name: 'webhooks', run() {} });

@@ -1,3 +1,4 @@
-import { defineQueue } from '../../src/durable/index.ts';
+/** A module with a queue, for `chartmesh check`. */
+import { defineQueue } from 'chartmesh/durable';
 
 export const webhooks = defineQueue({ name: 'webhooks', run() {} });

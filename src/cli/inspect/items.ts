@@ -135,10 +135,12 @@ async function listKeys({ printer, warn }: BaseCall, source: KeySource): Promise
 }
 
 /** Describes a key for `show`, with the commands that continue it. */
-export function keyLines(kind: string, row: KeyRow): readonly string[] {
+export async function keyLines({ kind, items: read }: KeySource, row: KeyRow): Promise<readonly string[]> {
   const { key, state, since, halted, failure, note, count, oldestAt, retryAt } = row;
   const id = quoted(`${kind}/${key}`);
   const isBlocked = state === 'blocked' && halted === null;
+  // The item that has failed may have been dropped since, or have got another id in a `move`.
+  const [first] = isBlocked ? await read(key, { limit: 1 }) : [];
   const lines = [
     `${kind}/${key}  ${state === null ? 'not stored yet' : `${state} for ${ageOf(since)}`}`,
     note && `this key ${note}`,
@@ -148,7 +150,7 @@ export function keyLines(kind: string, row: KeyRow): readonly string[] {
     state === 'waiting' && `next attempt: ${dueText(retryAt, systemClock.wallNow())}`,
     `settings: ${settingsText(row.settings) || 'those of its queue'}`,
     count > 0 && `to list its items: chartmesh items ${id}`,
-    isBlocked && failure && `to drop that item: chartmesh items ${id} --drop ${failure.item}`,
+    first && first.id === failure?.item && `to drop that item: chartmesh items ${id} --drop ${first.id}`,
     halted !== null
       ? `to continue: chartmesh retry ${id}, or drop its first item with --drop`
       : (isBlocked || state === 'paused') && `to continue: chartmesh resume ${id}`,

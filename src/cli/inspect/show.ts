@@ -104,7 +104,7 @@ async function showKey(call: BaseCall, source: KeySource, key: string, deadLette
     const hint = 'Check the spelling. A key is deleted after an hour without items.';
     throw new NotFoundError(`${target} was not found`, hint);
   }
-  printWithLetters({ ...call, target }, keyLines(source.kind, row), row, deadLetters);
+  printWithLetters({ ...call, target }, await keyLines(source, row), row, deadLetters);
 }
 
 async function whyNotShown(call: Call, reader: Reader, machines: ClusterCounts['machines']) {

@@ -115,8 +115,6 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
     }
     const { hooks, receiver, cli } = await openWebhooks(to.store);
     expect((await cli('items', 'webhooks')).stdout).toMatch(/globex +2 .*paused\n.*acme +2 .*blocked/);
-    const [failed] = await hooks.items('acme');
-    expect((await cli('show', 'webhooks/acme')).stdout).toContain(`--drop ${failed?.id}\n`);
     receiver.isRepaired = true;
     for (const key of ['acme', 'globex']) await cli('resume', `webhooks/${key}`);
     await expect.poll(() => receiver.delivered).toEqual(['acme 0', 'acme 1', 'globex 0', 'globex 1']);

@@ -10,7 +10,11 @@ export interface KeyRow {
     readonly perKey?: number | undefined;
     readonly keyRate?: { readonly count: number; readonly perMs: number } | undefined;
   };
-  readonly failure: { readonly item: string; readonly attempts: number; readonly error: string } | null;
+  readonly failure: {
+    readonly item: string;
+    readonly attempts: number;
+    readonly error: string;
+  } | null;
   readonly retryAt: number;
   /** The number of unfinished items, and whether there are more than were counted. */
   readonly count: number;

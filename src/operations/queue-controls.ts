@@ -1,7 +1,8 @@
 /** The controls of a queue's key. Each reads the key afterwards, and says what has happened. */
-import type { KeyRow } from '../inventory/key-row.ts';
+
 import { itemIdOf } from '../durable/keyed/items-query.ts';
 import type { KeySettings } from '../durable/keyed/key-state.ts';
+import type { KeyRow } from '../inventory/key-row.ts';
 import type { Clock } from '../ports.ts';
 import { counted } from '../support/plurals.ts';
 import { pause } from '../support/timers.ts';

@@ -1,5 +1,5 @@
 /** Reads the keys of a queue for the console and the command line. */
-import type { KeyRow } from '../inventory/key-row.ts';
+
 import type { AskOptions } from '../actors/association/association.ts';
 import { type ReadBacklogs, scanBacklogs } from '../durable/admin/queue-health.ts';
 import { serviceOf } from '../durable/entities.ts';
@@ -11,6 +11,7 @@ import type { Queue } from '../durable/queue-types.ts';
 import { queue } from '../durable/queues.ts';
 import type { StoredBacklog } from '../durable/store/backlogs.ts';
 import { fieldsOf } from '../fields.ts';
+import type { KeyRow } from '../inventory/key-row.ts';
 import type { InstanceView } from '../inventory/view.ts';
 import { QUEUES } from '../limits/queues.ts';
 import type { ReadCluster } from './inventory/reach.ts';

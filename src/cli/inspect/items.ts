@@ -1,20 +1,16 @@
 /** `items`, and what `show`, `pause` and `resume` do for a key of a queue. */
-import type { KeyRow } from '../../inventory/key-row.ts';
+
 import { itemIdOf } from '../../durable/keyed/items-query.ts';
 import type { KeySettings } from '../../durable/keyed/key-state.ts';
 import { ClusterError } from '../../errors.ts';
+import type { KeyRow } from '../../inventory/key-row.ts';
 import {
   configureKey,
   dropItems,
   type KeyOutcome,
   settingsText,
 } from '../../operations/queue-controls.ts';
-import {
-  type KeySource,
-  keyRowOf,
-  longestBacklogs,
-  readKey,
-} from '../../operations/queue-keys.ts';
+import { type KeySource, keyRowOf, longestBacklogs, readKey } from '../../operations/queue-keys.ts';
 import { elapsedText } from '../../support/durations.ts';
 import { counted } from '../../support/plurals.ts';
 import { quoted } from '../../support/shell.ts';
@@ -135,7 +131,10 @@ async function listKeys({ printer, warn }: BaseCall, source: KeySource): Promise
 }
 
 /** Describes a key for `show`, with the commands that continue it. */
-export async function keyLines({ kind, items: read }: KeySource, row: KeyRow): Promise<readonly string[]> {
+export async function keyLines(
+  { kind, items: read }: KeySource,
+  row: KeyRow,
+): Promise<readonly string[]> {
   const { key, state, since, halted, failure, note, count, oldestAt, retryAt } = row;
   const id = quoted(`${kind}/${key}`);
   const isBlocked = state === 'blocked' && halted === null;
@@ -150,7 +149,9 @@ export async function keyLines({ kind, items: read }: KeySource, row: KeyRow): P
     state === 'waiting' && `next attempt: ${dueText(retryAt, systemClock.wallNow())}`,
     `settings: ${settingsText(row.settings) || 'those of its queue'}`,
     count > 0 && `to list its items: chartmesh items ${id}`,
-    first && first.id === failure?.item && `to drop that item: chartmesh items ${id} --drop ${first.id}`,
+    first &&
+      first.id === failure?.item &&
+      `to drop that item: chartmesh items ${id} --drop ${first.id}`,
     halted !== null
       ? `to continue: chartmesh retry ${id}, or drop its first item with --drop`
       : (isBlocked || state === 'paused') && `to continue: chartmesh resume ${id}`,

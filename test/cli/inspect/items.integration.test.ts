@@ -7,7 +7,10 @@ import { until } from '../../support/until.ts';
 import { openWebhooks } from '../../support/webhook-queue.ts';
 
 const rowsOf = ({ stdout }: { stdout: string }) =>
-  stdout.trim().split('\n').map((line) => JSON.parse(line));
+  stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 const machine = createMachine({ initial: 'blocked', states: { blocked: {} } });
 
 test('`items` lists the keys by backlog, and the items of a key without their secrets', async () => {
@@ -16,7 +19,9 @@ test('`items` lists the keys by backlog, and the items of a key without their se
   await hooks.pause('globex');
   await add('globex', 250, { password: 'hunter2' });
   const { stdout } = await cli('items', 'webhooks');
-  expect(stdout).toMatch(/globex +250 .* paused\n.*acme +2 .* blocked .*503\ufffd\[31m for token=\[hidden]\n$/);
+  expect(stdout).toMatch(
+    /globex +250 .* paused\n.*acme +2 .* blocked .*503\ufffd\[31m for token=\[hidden]\n$/,
+  );
   const items = rowsOf(await cli('items', 'webhooks.queue/globex', '--json'));
   expect(items.map(({ input }) => input.n)).toEqual([...Array(250).keys()]);
   expect(items[0].input).toEqual({ n: 0, password: '[hidden]' });
@@ -59,7 +64,9 @@ test('`resume` says that a key has blocked again, and `show` names the commands 
   await block('acme', 2);
   expect((await cli('resume', 'webhooks/acme')).stdout).toMatch(/is blocked again: .*status 503/);
   const { stdout } = await cli('show', 'webhooks/acme');
-  expect(stdout).toMatch(/blocked for .*\nbacklog: 2 items.*\nitem \d+ has failed attempt 1: .*503/);
+  expect(stdout).toMatch(
+    /blocked for .*\nbacklog: 2 items.*\nitem \d+ has failed attempt 1: .*503/,
+  );
   const [, drop = '', resume = ''] = stdout.match(/(?<=: chartmesh ).*/g) ?? [];
   expect((await cli(...drop.split(' '))).stdout).toContain('stays blocked until it is resumed');
   expect((await cli(...drop.split(' '))).stderr).toMatch(/The key has no item \d+ now/);

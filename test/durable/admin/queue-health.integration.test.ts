@@ -72,11 +72,14 @@ test('an item for a misspelt cluster is late beside the younger backlog of a pau
 test.each([
   [10_000, true],
   [10_001, false],
-])('a scan of %i keys reads 10,000, and reports that it is complete: %s', async (count, isComplete) => {
-  const keys = Array.from({ length: count }, (_, at) => `k${100_000 + at}`);
-  const all = keys.map((key) => ({ key, count: 1, oldestAt: 0, newestId: 1 }));
-  const scan = await scanBacklogs(async (from, limit) =>
-    all.filter(({ key }) => key >= from).slice(0, limit),
-  );
-  expect([scan.backlogs.length, scan.isComplete]).toEqual([10_000, isComplete]);
-});
+])(
+  'a scan of %i keys reads 10,000, and reports that it is complete: %s',
+  async (count, isComplete) => {
+    const keys = Array.from({ length: count }, (_, at) => `k${100_000 + at}`);
+    const all = keys.map((key) => ({ key, count: 1, oldestAt: 0, newestId: 1 }));
+    const scan = await scanBacklogs(async (from, limit) =>
+      all.filter(({ key }) => key >= from).slice(0, limit),
+    );
+    expect([scan.backlogs.length, scan.isComplete]).toEqual([10_000, isComplete]);
+  },
+);

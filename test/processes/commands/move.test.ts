@@ -3,7 +3,6 @@
  * command in the middle of a move.
  */
 import { fileURLToPath } from 'node:url';
-import { openWebhooks } from '../../support/webhook-queue.ts';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
@@ -23,6 +22,7 @@ import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { newFile } from '../../support/sqlite.ts';
+import { openWebhooks } from '../../support/webhook-queue.ts';
 
 const orderKind = defineKind({
   name: 'orders',
@@ -113,11 +113,15 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
     ]) {
       expect(await callProgram(words), words[0]).toMatchObject({ code: 0 });
     }
-    const { hooks, receiver, cli } = await openWebhooks(to.store);
-    expect((await cli('items', 'webhooks')).stdout).toMatch(/globex +2 .*paused\n.*acme +2 .*blocked/);
+    const { receiver, cli } = await openWebhooks(to.store);
+    expect((await cli('items', 'webhooks')).stdout).toMatch(
+      /globex +2 .*paused\n.*acme +2 .*blocked/,
+    );
     receiver.isRepaired = true;
     for (const key of ['acme', 'globex']) await cli('resume', `webhooks/${key}`);
-    await expect.poll(() => receiver.delivered).toEqual(['acme 0', 'acme 1', 'globex 0', 'globex 1']);
+    await expect
+      .poll(() => receiver.delivered)
+      .toEqual(['acme 0', 'acme 1', 'globex 0', 'globex 1']);
   });
 
   test('the paused scheduler of a kind moves with the kind, even if the move is interrupted and repeated', async () => {

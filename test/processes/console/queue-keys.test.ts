@@ -8,7 +8,13 @@ import { type ConsoleCluster, consoleHandler } from '../../../src/console/index.
 import { toNode } from '../../../src/web/index.ts';
 import { ADMIN } from '../../console/client.ts';
 import { describeBrowser, openBrowser } from '../../support/browser.ts';
-import { accessibilityFindings, click, confirm, isDrawn, textsOf } from '../../support/console-page.ts';
+import {
+  accessibilityFindings,
+  click,
+  confirm,
+  isDrawn,
+  textsOf,
+} from '../../support/console-page.ts';
 import { openWebhooks } from '../../support/webhook-queue.ts';
 
 describeBrowser('the keys of a queue in the console', () => {

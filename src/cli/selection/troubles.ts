@@ -38,7 +38,7 @@ export interface KindTrouble {
   /** Set if there are more than `count`. */
   readonly isCapped?: boolean;
   readonly says: string;
-  /** For halted and unreadable entities, the most frequent first. */
+  /** For halted and unreadable entities, the most frequent first, and for some blocked keys. */
   readonly causes: readonly {
     readonly text: string;
     readonly count: number;
@@ -100,9 +100,14 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
     count: countOf(finding),
     ...(finding.type === 'unserved' && finding.isCapped && { isCapped: true }),
     says: [title, ...evidence].join('; '),
-    causes: 'causes' in finding ? finding.causes : [],
+    causes: causesOf(finding),
     remedy,
   };
+}
+
+function causesOf(finding: Worded): KindTrouble['causes'] {
+  if (finding.type !== 'blocked_keys') return 'causes' in finding ? finding.causes : [];
+  return finding.keys.map(({ key, error }) => ({ text: error, count: 1, keys: [key] }));
 }
 
 function countOf(finding: Worded): number {
@@ -198,14 +203,14 @@ function sharedLines(halt: SharedHalt, sampled: SampledCauses): readonly string[
   return [title, ...kinds, ...advice, warning ?? IF_RETRY_FAILS];
 }
 
-function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {
+function causeLines({ trouble, kind, causes, count: all }: KindTrouble): readonly string[] {
   const lines = causes.map(({ text, count, keys: [key] }) => {
     return `${count.toLocaleString('en')} by: ${typableCause(text)} (${count > 1 ? 'such as ' : ''}${kind}/${key})`;
   });
   // The nodes group a limited number of errors, and the rest may have quite another cause.
   const rest = all - causes.reduce((sum, { count }) => sum + count, 0);
   if (lines.length === 0 || rest <= 0) return lines;
-  const list = `chartmesh ls entities ${quoted(kind)} --halted`;
+  const list = trouble === 'blocked_keys' ? `chartmesh items ${quoted(kind)}` : `chartmesh ls entities ${quoted(kind)} --halted`;
   return [...lines, `${rest.toLocaleString('en')} not grouped; see their errors with: ${list}`];
 }
 

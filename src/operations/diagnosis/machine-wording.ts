@@ -93,7 +93,7 @@ export function machineWording(finding: MachineFinding, now: number, to: Audienc
           ? 'Open a key, fix the cause or drop the item, and then resume the key.'
           : `Fix the cause, or drop the item with \`chartmesh items ${id} --drop ID\`. Then run: chartmesh resume ${id}${all}`,
         ...keys
-          .slice(0, isConsole ? 1 : undefined)
+          .slice(0, isConsole ? 1 : 0)
           .map(({ key, error }) => `key ${to.quote(key)}: ${to.quote(error)}`),
       );
     }

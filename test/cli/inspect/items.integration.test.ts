@@ -42,7 +42,9 @@ test('`doctor` fails for blocked keys, and the command that it suggests resumes 
   await block('globex', 1, 'status 401');
   const { code, stdout } = await cli('doctor');
   expect(code).toBe(1);
-  expect(stdout).toMatch(/webhooks.queue: 2 keys are blocked.*acme: .*503.*globex: .*401/s);
+  expect(stdout).toMatch(
+    /webhooks.queue: 2 keys are blocked.*503 \(webhooks.queue\/acme\)\n.*401/s,
+  );
   receiver.isRepaired = true;
   const [, command = ''] = /To resume all: chartmesh (.*)/.exec(stdout) ?? [];
   expect(await cli(...command.split(' '), '--yes')).toMatchObject({ code: 0 });

@@ -55,8 +55,10 @@ describeBrowser('the keys of a queue in the console', () => {
     await page.getByRole('link', { name: /1 key is blocked/ }).click();
     await shows(page, 'h1').toBe('<b>acme</b>');
     await shows(page, '.verdict').toMatch(/has failed attempt 1: .*<img src=x> status 503/);
-    expect(await textsOf(page, '.items .letters > li')).toHaveLength(20);
-    expect(await textsOf(page, '.heading button')).toEqual(['Resume', 'Pause', 'Configure']);
+    await expect.poll(() => textsOf(page, '.items .letters > li')).toHaveLength(20);
+    await expect
+      .poll(() => textsOf(page, '.heading button'))
+      .toEqual(['Resume', 'Pause', 'Configure']);
     expect(await accessibilityFindings(page)).toEqual([]);
     await page.getByRole('link', { name: 'Next page' }).click();
     await shows(page, '.items .tree').toBe('n 20 | n 21');
@@ -96,6 +98,6 @@ describeBrowser('the keys of a queue in the console', () => {
     await block('acme', 1);
     const page = await open(cluster, '/entities/webhooks.queue/acme', { id: 'bob', may: [] });
     await shows(page, '.items .tree').toContain('status 503');
-    expect(await textsOf(page, 'main button')).toEqual([]);
+    await expect.poll(() => textsOf(page, 'main button')).toEqual([]);
   });
 });

@@ -4,7 +4,7 @@ import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
 import { QUEUE_SUFFIX } from '../../durable/keyed/item.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import { isQueue, unservedOf } from '../../operations/inventory/totals.ts';
-import { servedQueue } from '../../operations/queue-keys.ts';
+import { servedQueue } from '../../operations/queues/keys.ts';
 import type { Call, StoreCall } from './call.ts';
 import { hiding } from './secrets.ts';
 import { StoreReader } from './store-reader.ts';

@@ -34,7 +34,7 @@ import type {
   InstanceQuery,
 } from '../../operations/inventory/reader.ts';
 import type { MachineTotal } from '../../operations/inventory/totals.ts';
-import type { KeySource } from '../../operations/queue-keys.ts';
+import type { KeySource } from '../../operations/queues/keys.ts';
 import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
 import { redactedText } from '../../redaction/redacted-text.ts';
 import { isSecretName, shown } from '../../redaction/redaction.ts';

@@ -9,8 +9,13 @@ import {
   dropItems,
   type KeyOutcome,
   settingsText,
-} from '../../operations/queue-controls.ts';
-import { type KeySource, keyRowOf, longestBacklogs, readKey } from '../../operations/queue-keys.ts';
+} from '../../operations/queues/controls.ts';
+import {
+  type KeySource,
+  keyRowOf,
+  longestBacklogs,
+  readKey,
+} from '../../operations/queues/keys.ts';
 import { elapsedText } from '../../support/durations.ts';
 import { counted } from '../../support/plurals.ts';
 import { quoted } from '../../support/shell.ts';

@@ -8,7 +8,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
 import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
 import { pauseText } from '../../operations/diagnosis/limit-findings.ts';
-import { pauseKey, resumeKey } from '../../operations/queue-controls.ts';
+import { pauseKey, resumeKey } from '../../operations/queues/controls.ts';
 import { durationText } from '../../support/durations.ts';
 import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';

@@ -18,7 +18,7 @@ import {
   type FoundView,
   InventoryReader,
 } from '../../operations/inventory/reader.ts';
-import { type KeySource, readKey } from '../../operations/queue-keys.ts';
+import { type KeySource, readKey } from '../../operations/queues/keys.ts';
 import { elapsedText } from '../../support/durations.ts';
 import { quoted } from '../../support/shell.ts';
 import { systemClock } from '../../system/clock.ts';

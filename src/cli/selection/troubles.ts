@@ -210,7 +210,10 @@ function causeLines({ trouble, kind, causes, count: all }: KindTrouble): readonl
   // The nodes group a limited number of errors, and the rest may have quite another cause.
   const rest = all - causes.reduce((sum, { count }) => sum + count, 0);
   if (lines.length === 0 || rest <= 0) return lines;
-  const list = trouble === 'blocked_keys' ? `chartmesh items ${quoted(kind)}` : `chartmesh ls entities ${quoted(kind)} --halted`;
+  const list =
+    trouble === 'blocked_keys'
+      ? `chartmesh items ${quoted(kind)}`
+      : `chartmesh ls entities ${quoted(kind)} --halted`;
   return [...lines, `${rest.toLocaleString('en')} not grouped; see their errors with: ${list}`];
 }
 

@@ -1,6 +1,6 @@
 /** The controls of a queue's key. */
 import * as v from 'valibot';
-import { configureKey, dropItems, pauseKey, resumeKey } from '../../operations/queue-controls.ts';
+import { configureKey, dropItems, pauseKey, resumeKey } from '../../operations/queues/controls.ts';
 import type { Outcome } from '../protocol/actions.ts';
 import { type Call, entityIn } from '../views/call.ts';
 import { queueIn } from '../views/queue-keys.ts';

@@ -65,7 +65,6 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
       schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },
     }),
     ...(lastHour && { lastHour: await lastHour }),
-    ...(isQueue(total) && { isQueue: true }),
     ...(backlogs && { backlogs: await backlogs }),
     page,
   };

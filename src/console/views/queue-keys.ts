@@ -1,7 +1,7 @@
 /** The views of a queue's backlogs, and of one of its keys. */
 import { isQueue } from '../../operations/inventory/totals.ts';
-import { settingsText } from '../../operations/queue-controls.ts';
-import { keyRowOf, longestBacklogs, readKey } from '../../operations/queue-keys.ts';
+import { settingsText } from '../../operations/queues/controls.ts';
+import { keyRowOf, longestBacklogs, readKey } from '../../operations/queues/keys.ts';
 import { Refusal } from '../../web/refusal.ts';
 import { failureOf } from '../access/failure.ts';
 import type { BacklogsView, KeyView, Row } from '../protocol/views.ts';

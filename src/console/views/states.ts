@@ -2,7 +2,7 @@
 import type { Chart } from '../../inventory/chart.ts';
 import { leavesIn } from '../../inventory/finished-states.ts';
 import { idsByPath } from '../../inventory/state-values.ts';
-import { isAtLeast } from '../../operations/inventory/totals.ts';
+import { isAtLeast, isQueue } from '../../operations/inventory/totals.ts';
 import { troubleIn } from '../problems/findings.ts';
 import type { MachineTotal } from '../problems/source.ts';
 import type { MachineSummary, StateTotal } from '../protocol/views.ts';
@@ -55,6 +55,7 @@ export function summaryOf(counted: MachineTotal, chart: Chart | undefined): Mach
     machine: total.machine,
     total: total.total,
     ...(total.isCounting && { isCounting: true }),
+    ...(isQueue(total) && { isQueue: true }),
     halted: total.halted,
     states,
     ...(total.queue && { queue: queueViewOf(total.queue) }),

@@ -1,6 +1,6 @@
 /** The first view: what is broken, and what each kind is doing. */
 
-import { counted } from '../../../support/plurals.ts';
+import { counted, plural } from '../../../support/plurals.ts';
 import type { MachineSummary, Overview, UnservedKind } from '../../protocol/views.ts';
 import { Badge, Card, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
@@ -65,7 +65,8 @@ export function UnservedTile({ machine, queue }: UnservedKind) {
   );
 }
 
-function Tile({ machine, total, isCounting, halted, blocked, states, queue }: MachineSummary) {
+function Tile(summary: MachineSummary) {
+  const { machine, total, isCounting, halted, blocked, states, queue, isQueue } = summary;
   if (total === null) {
     return (
       <section class="card tile" aria-label={titleOf(machine)}>
@@ -104,7 +105,12 @@ function Tile({ machine, total, isCounting, halted, blocked, states, queue }: Ma
         </div>
       </div>
       <p class="figure">
-        <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}
+        <b>{number(total - finished)}</b>{' '}
+        {isQueue
+          ? plural(total - finished, 'key')
+          : machine.startsWith('entity:')
+            ? 'unfinished'
+            : 'running'}
       </p>
       {queue && <QueueFigures queue={queue} machine={machine} states={states} />}
       <ul class="bars">
@@ -128,7 +134,7 @@ function Tile({ machine, total, isCounting, halted, blocked, states, queue }: Ma
         )}
       </ul>
       <p class="ends">
-        {ends.length === 0 && 'None finished'}
+        {ends.length === 0 && (isQueue ? 'Unused keys are deleted' : 'None finished')}
         {ends.map(({ id, path, count, isCapped }) => (
           <a key={id} href={href({ machine, state: id })}>
             <b>{number(count) + capSign(isCapped)}</b> {path}

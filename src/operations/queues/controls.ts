@@ -1,12 +1,12 @@
 /** The controls of a queue's key. Each reads the key afterwards, and says what has happened. */
 
-import { itemIdOf } from '../durable/keyed/items-query.ts';
-import type { KeySettings } from '../durable/keyed/key-state.ts';
-import type { KeyRow } from '../inventory/key-row.ts';
-import type { Clock } from '../ports.ts';
-import { counted } from '../support/plurals.ts';
-import { pause } from '../support/timers.ts';
-import { keyRowOf, type ServedQueue } from './queue-keys.ts';
+import { itemIdOf } from '../../durable/keyed/items-query.ts';
+import type { KeySettings } from '../../durable/keyed/key-state.ts';
+import type { KeyRow } from '../../inventory/key-row.ts';
+import type { Clock } from '../../ports.ts';
+import { counted } from '../../support/plurals.ts';
+import { pause } from '../../support/timers.ts';
+import { keyRowOf, type ServedQueue } from './keys.ts';
 
 export type KeyOutcome = { readonly noEffect: string } | { readonly remark: string };
 

@@ -1,21 +1,21 @@
 /** Reads the keys of a queue for the console and the command line. */
 
-import type { AskOptions } from '../actors/association/association.ts';
-import { type ReadBacklogs, scanBacklogs } from '../durable/admin/queue-health.ts';
-import { serviceOf } from '../durable/entities.ts';
-import type { EntityCluster } from '../durable/entity-types.ts';
-import { isOwnKey, isShared, QUEUE_SUFFIX } from '../durable/keyed/item.ts';
-import type { ListedItem } from '../durable/keyed/items-query.ts';
-import type { KeyFacts } from '../durable/keyed/key-state.ts';
-import type { Queue } from '../durable/queue-types.ts';
-import { queue } from '../durable/queues.ts';
-import type { StoredBacklog } from '../durable/store/backlogs.ts';
-import { fieldsOf } from '../fields.ts';
-import type { KeyRow } from '../inventory/key-row.ts';
-import type { InstanceView } from '../inventory/view.ts';
-import { QUEUES } from '../limits/queues.ts';
-import type { ReadCluster } from './inventory/reach.ts';
-import { InventoryReader } from './inventory/reader.ts';
+import type { AskOptions } from '../../actors/association/association.ts';
+import { type ReadBacklogs, scanBacklogs } from '../../durable/admin/queue-health.ts';
+import { serviceOf } from '../../durable/entities.ts';
+import type { EntityCluster } from '../../durable/entity-types.ts';
+import { isOwnKey, isShared, QUEUE_SUFFIX } from '../../durable/keyed/item.ts';
+import type { ListedItem } from '../../durable/keyed/items-query.ts';
+import type { KeyFacts } from '../../durable/keyed/key-state.ts';
+import type { Queue } from '../../durable/queue-types.ts';
+import { queue } from '../../durable/queues.ts';
+import type { StoredBacklog } from '../../durable/store/backlogs.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { KeyRow } from '../../inventory/key-row.ts';
+import type { InstanceView } from '../../inventory/view.ts';
+import { QUEUES } from '../../limits/queues.ts';
+import type { ReadCluster } from '../inventory/reach.ts';
+import { InventoryReader } from '../inventory/reader.ts';
 
 /** Reads one queue, through its workers or from its store. */
 export interface KeySource {

@@ -2,12 +2,14 @@
  * Internal queries about job queues, which the web console and the command line need in addition to
  * the public API.
  */
+
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError } from '../errors/durable.ts';
 import type { LastHour } from '../inventory/last-hour.ts';
 import type { Unserved } from '../inventory/stored.ts';
 import { serviceOf } from './entities.ts';
 import type { EntityCluster } from './entity-types.ts';
+import type { StoredBacklog } from './store/backlogs.ts';
 
 /**
  * The maximum number of inbox pages that `blockedKeys` reads. Together they hold 100,000 messages.
@@ -56,4 +58,14 @@ export function readLastHour(cluster: EntityCluster, kind: string): Promise<Last
 /** The kinds in the stores of this process that no node serves. @throws StoreError */
 export function readUnserved(cluster: EntityCluster): Promise<readonly Unserved[]> {
   return serviceOf(cluster).unserved();
+}
+
+/** Reads a page of a queue's backlogs, in the order of their keys. @throws EntityError */
+export function readBacklogs(
+  cluster: EntityCluster,
+  kind: string,
+  page: { readonly from: string; readonly limit: number },
+  options: AskOptions,
+): Promise<readonly StoredBacklog[]> {
+  return serviceOf(cluster).router.query(kind, 'backlogs', page, options);
 }

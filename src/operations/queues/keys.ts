@@ -2,11 +2,11 @@
 
 import type { AskOptions } from '../../actors/association/association.ts';
 import { type ReadBacklogs, scanBacklogs } from '../../durable/admin/queue-health.ts';
-import { serviceOf } from '../../durable/entities.ts';
 import type { EntityCluster } from '../../durable/entity-types.ts';
 import { isOwnKey, isShared, QUEUE_SUFFIX } from '../../durable/keyed/item.ts';
 import type { ListedItem } from '../../durable/keyed/items-query.ts';
 import type { KeyFacts } from '../../durable/keyed/key-state.ts';
+import { readBacklogs } from '../../durable/queue-reports.ts';
 import type { Queue } from '../../durable/queue-types.ts';
 import { queue } from '../../durable/queues.ts';
 import type { StoredBacklog } from '../../durable/store/backlogs.ts';
@@ -40,10 +40,10 @@ export async function servedQueue(
 ): Promise<ServedQueue> {
   const calls = queue(cluster, { name: kind.slice(0, -QUEUE_SUFFIX.length) });
   await calls.started;
-  const [{ router }, reader] = [serviceOf(cluster), new InventoryReader(cluster)];
+  const reader = new InventoryReader(cluster);
   return {
     ...{ kind, hide, calls, options },
-    backlogs: (from, limit) => router.query(kind, 'backlogs', { from, limit }, options),
+    backlogs: (from, limit) => readBacklogs(cluster, kind, { from, limit }, options),
     items: (key, page) => calls.items(key, page, options),
     view: (key) => reader.show({ machine: `entity:${kind}`, key }, options),
   };

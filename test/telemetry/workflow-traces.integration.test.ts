@@ -2,7 +2,14 @@
 import { trace } from '@opentelemetry/api';
 import { expect, onTestFinished, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
-import { type AnyKind, defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import {
+  type AnyKind,
+  defineKind,
+  defineQueue,
+  entities,
+  memoryStore,
+  queue,
+} from '../../src/durable/index.ts';
 import { runEntity, step } from '../../src/machine.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
@@ -82,6 +89,14 @@ test.each([true, false])(
     );
   },
 );
+
+test("each item of a queue has a span in the trace of its own add, and the key's turn has none", async () => {
+  const { start, tracesOf } = setUp();
+  const hooks = queue(await start(), defineQueue({ name: 'hooks', run: mark('provider') }));
+  const ids = await Promise.all([1, 2].map((n) => traced(() => hooks.add(n, { key: 'a' }))));
+  expect([await tracesOf('step run', 2), await tracesOf('provider', 2)]).toEqual([ids, ids]);
+  expect(await tracesOf('step turn', 0)).toEqual([]);
+});
 
 test('each queued step stays in the trace of its own creation, even after a restart of the node', async () => {
   const { start, tracesOf } = setUp();

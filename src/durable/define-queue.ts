@@ -132,7 +132,8 @@ const RULES = {
  * export const pings = defineQueue({
  *   name: 'pings',
  *   async run({ input, key, signal }: QueueCall<{ url: string }>) {
- *     const { ok, status } = await fetch(input.url, { headers: { 'idempotency-key': key }, signal });
+ *     const headers = { 'idempotency-key': key };
+ *     const { ok, status } = await fetch(input.url, { headers, signal });
  *     if (!ok) throw new Error(`status ${status}`);
  *   },
  * });

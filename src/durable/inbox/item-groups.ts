@@ -33,8 +33,8 @@ export class ItemGroups {
   }
 
   /**
-   * Adds an item to a group with the same timeout. An item whose key has none waiting joins the next
-   * insert, which keeps as much room again for such items. So one tenant's burst delays no other.
+   * Adds an item to a group with the same timeout. An item whose key has none waiting joins the
+   * next insert, which has as much room again for such items. So one key's burst delays no other.
    */
   add(row: PostRow, timeoutMs: number | null, insert: Insert): Promise<void> {
     const bytes = bytesOf(row);

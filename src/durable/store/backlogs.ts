@@ -1,5 +1,4 @@
-/** The store operations that show what waits in the inbox for the keys of a queue. */
-import type { InboxRow } from './entity-store.ts';
+/** The queries that show what waits in the inbox for the keys of a queue. */
 
 export interface BacklogQuery {
   readonly kind: string;
@@ -26,16 +25,6 @@ export interface ItemQuery {
   readonly key: string;
   readonly afterId: number;
   readonly limit: number;
-}
-
-export interface Backlogs {
-  /** Returns a page of the keys that have inbox rows. Only an empty page marks the end. */
-  backlogs(query: BacklogQuery): Promise<readonly StoredBacklog[]>;
-  /**
-   * Returns a page of one key's inbox rows, in the order of their ids. A page of several rows is
-   * cut at `DURABLE.maxInboxBytes`, so only an empty page marks the end.
-   */
-  items(query: ItemQuery): Promise<readonly InboxRow[]>;
 }
 
 /** The smallest key that sorts after this one. A key contains no NUL. */

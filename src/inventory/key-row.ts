@@ -5,6 +5,8 @@ export interface KeyRow {
   readonly state: string | null;
   readonly since: number | null;
   readonly halted: string | null;
+  /** Why the key's work is not running, as a clause, if its node knows. */
+  readonly held: string | null;
   /** The next three fields are those of the key's context, with the error redacted. */
   readonly settings: {
     readonly perKey?: number | undefined;

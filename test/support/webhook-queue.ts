@@ -1,7 +1,9 @@
 /** A worker of the queue `webhooks`, whose receiver a test can break, hold up and repair. */
+
 import { onTestFinished } from 'vitest';
 import { defineQueue, memoryStore, type QueueCall, queue } from '../../src/durable/index.ts';
 import type { EntityStore } from '../../src/durable/store/entity-store.ts';
+import { limit } from '../../src/machine.ts';
 import { callProgram } from './call-program.ts';
 import { LocalNode } from './local-node.ts';
 import { until } from './until.ts';
@@ -18,7 +20,7 @@ export interface Hook {
 
 export async function openWebhooks(
   store: EntityStore = memoryStore(),
-  { guestsMayManage = true, retries = 0 } = {},
+  { guestsMayManage = true, retries = 0, concurrency = 10 } = {},
 ) {
   const { cluster, id } = await LocalNode.start({ nodeName: 'worker', store, guestsMayManage });
   const receiver = { isRepaired: false, hanging: 0, delivered: [] as string[] };
@@ -33,7 +35,10 @@ export async function openWebhooks(
     }
     receiver.delivered.push(`${queueKey} ${n}`);
   }
-  const hooks = queue(cluster, defineQueue({ name: 'webhooks', retries, run }));
+  const hooks = queue(
+    cluster,
+    defineQueue({ name: 'webhooks', retries, limit: limit('outbound', { concurrency }), run }),
+  );
   await hooks.started;
 
   /** Adds `count` items, of which the first has the fields of `first`. */

@@ -149,6 +149,7 @@ export async function keyLines(
     `${kind}/${key}  ${state === null ? 'not stored yet' : `${state} for ${ageOf(since)}`}`,
     note && `this key ${note}`,
     halted !== null && `halted: ${halted}`,
+    row.held && `held: ${row.held}`,
     `backlog: ${countText(row)}${count > 0 ? `, the oldest added ${ageOf(oldestAt)} ago` : ''}`,
     failure && `item ${failure.item} has failed attempt ${failure.attempts}: ${failure.error}`,
     state === 'waiting' && `next attempt: ${dueText(retryAt, systemClock.wallNow())}`,

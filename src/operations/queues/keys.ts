@@ -11,6 +11,7 @@ import type { Queue } from '../../durable/queue-types.ts';
 import { queue } from '../../durable/queues.ts';
 import type { StoredBacklog } from '../../durable/store/backlogs.ts';
 import { fieldsOf } from '../../fields.ts';
+import { holderText } from '../../inventory/holder.ts';
 import type { KeyRow } from '../../inventory/key-row.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import { QUEUES } from '../../limits/queues.ts';
@@ -65,10 +66,12 @@ export async function keyRowOf(
   { view, hide }: KeySource,
   { key, count = 0, oldestAt }: Partial<StoredBacklog> & { readonly key: string },
 ): Promise<KeyRow> {
-  const { state = null, since = null, halted = null, context } = (await view(key)) ?? {};
+  const found = await view(key);
+  const { state = null, since = null, halted = null, context } = found ?? {};
   const { settings = {}, failure, retryAt = 0 } = fieldsOf(context) as Partial<KeyFacts>;
   return {
     ...{ key, state, since, halted, settings, retryAt },
+    held: found?.holder ? holderText(found.holder, found.invocations, []) : null,
     failure: failure ? { ...failure, error: hide(failure.error) } : null,
     count: Math.min(count, QUEUES.maxCounted),
     isCapped: count > QUEUES.maxCounted,

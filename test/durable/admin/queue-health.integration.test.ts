@@ -45,6 +45,17 @@ test('the old items of a running, throttled, waiting or paused key are not late'
   expect([await lateIn(store), await lateIn(store, false)]).toEqual([0, 4]);
 });
 
+test('the old items of a key that waits for its first permit are not late, and `show` names the limit', async () => {
+  const store = memoryStore();
+  const { add, reaches, receiver, cli } = await openWebhooks(store, { concurrency: 1 });
+  await add('first', 1, { hangs: true });
+  await until(() => receiver.hanging === 1);
+  await add('second', 1);
+  await reaches('second', 'running');
+  expect(await lateIn(store)).toBe(0);
+  expect((await cli('show', 'webhooks/second')).stdout).toMatch(/^held: .*outbound/m);
+});
+
 test('old items are late if their key is idle or not stored, since no worker has taken it up', async () => {
   const store = memoryStore();
   const { cluster, hooks, block } = await openWebhooks(store);

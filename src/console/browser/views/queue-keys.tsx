@@ -119,6 +119,7 @@ export function KeyPage({ view, place }: { view: KeyView; place: Place }) {
         <span>{view.ownSettings || 'settings of the queue'}</span>
       </Heading>
       {note && <p class="callout">This key {note}.</p>}
+      {view.held && <p class="callout">Held: {view.held}.</p>}
       <Verdict view={view} />
       <Card title="Items" class="items" aside={count > 0 && drop('all', 'Drop all', all)}>
         {items.length === 0 && (

@@ -1,5 +1,5 @@
 type Range = readonly [first: number, last: number];
-type Campaign = 'simulation' | 'model' | 'swarm' | 'topics' | 'moves' | 'deploys';
+type Campaign = 'simulation' | 'model' | 'swarm' | 'topics' | 'moves' | 'deploys' | 'queues';
 
 export const FIXED_SEEDS: Readonly<Record<Campaign, number>>;
 export function rangesOf(campaign: Campaign, chosen?: Range): Range[];

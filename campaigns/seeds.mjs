@@ -11,6 +11,7 @@ export const FIXED_SEEDS = {
   topics: 500,
   moves: 1_000,
   deploys: 100,
+  queues: 100,
 };
 
 /**

@@ -38,6 +38,7 @@ export const COMMANDS = {
     moves: 'campaigns/moves/run.mjs',
     networks: 'campaigns/networks/run.mjs',
     'networks-loss': 'campaigns/networks/run.mjs --loss',
+    queues: 'campaigns/queues/run.mjs',
     races: 'campaigns/races/run.mjs',
     releases: 'campaigns/releases/run.mjs',
     rolling: 'campaigns/rolling/run.mjs',

@@ -145,7 +145,7 @@ export const KIND_MUTANTS = [
     edits: [
       edit(
         'src/durable/scheduler/inbox-poll.ts',
-        "else if (!waking.add(key, 'creation')) this.#mustPollAgain = true;",
+        "if (!waking.add(key, 'creation')) this.#mustPollAgain = true;",
         '',
       ),
     ],
@@ -185,8 +185,8 @@ export const KIND_MUTANTS = [
       edit(INBOX, '#lastId = 0;', '#lastId = 0; copies = (globalThis.copies = new Map());'),
       edit(
         INBOX,
-        'const id = this.#lastId;',
-        `const id = this.#lastId;
+        'const bytes = bytesOfMessage(row);',
+        `const bytes = bytesOfMessage(row);
          const first = this.rowsOf(kind, key, 1)[0] ?? { id, at, once, body, event };
          globalThis.copies.set(kind + '/' + key, first);`,
       ),

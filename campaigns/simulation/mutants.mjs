@@ -14,6 +14,7 @@ import { runSeeds } from '../../harness/seed-workers.mjs';
 import { MUTANTS } from '../planted-bugs/cluster.mjs';
 import { DEPLOY_MUTANTS } from '../planted-bugs/deploys.mjs';
 import { MODEL_MUTANTS } from '../planted-bugs/model.mjs';
+import { QUEUE_MUTANTS } from '../planted-bugs/queues.mjs';
 import {
   checkTable,
   chosenBugs,
@@ -36,8 +37,8 @@ refusePartialRecord();
 const HANG_MS = 120_000;
 
 // Checks all tables first, to report a changed source immediately.
-for (const table of [MUTANTS, MODEL_MUTANTS, SWARM_MUTANTS, TOPIC_MUTANTS, DEPLOY_MUTANTS])
-  checkTable(table);
+const others = [MODEL_MUTANTS, SWARM_MUTANTS, TOPIC_MUTANTS, DEPLOY_MUTANTS, QUEUE_MUTANTS];
+for (const table of [MUTANTS, ...others]) checkTable(table);
 if (options.check) process.exit();
 
 const campaign = { entry: 'test/simulation/worker.ts', seeds: [1, options.count], play, recorded };

@@ -95,6 +95,10 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
         shown: [...PLAYED, ['seeds that break a rule', 'applications that broke a rule']],
       },
       'swarm-mutants': { about: 'Planted bugs, which those applications must find' },
+      queues: {
+        about: 'Simulated: queues keep their items, order, rates and pauses during faults',
+        shown: [...PLAYED, ['broken rules', 'broken rules']],
+      },
       explore: {
         about: 'Simulated: the two engines of `explore` must agree on generated scenarios',
       },

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FIXED_SEEDS, playedRows, rangesOf } from '../../campaigns/seeds.mjs';
 import { versionSeeds } from '../../harness/version-seeds.mjs';
 
-test.for(['simulation', 'model', 'swarm', 'topics', 'moves', 'deploys'] as const)(
+test.for(['simulation', 'model', 'swarm', 'topics', 'moves', 'deploys', 'queues'] as const)(
   'the campaign %s plays as many seeds of the version as fixed ones, unless it is given a range',
   (campaign) => {
     const count = FIXED_SEEDS[campaign];

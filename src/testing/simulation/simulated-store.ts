@@ -8,6 +8,8 @@ import type { CommittedStatement } from '../../durable/store/memory/memory-feeds
 import type { StatementFate } from '../../durable/store/memory/memory-session.ts';
 import { MemoryStore } from '../../durable/store/memory/memory-store.ts';
 import { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
+import type { Receiver } from '../../durable/store/memory/user-transaction.ts';
+import type { Transaction } from '../../durable/store/transaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
@@ -70,6 +72,7 @@ export class SimulatedStore implements EntityStore {
   readonly #losesNextReply = new Set<string>();
   /** When the grace periods of shorter retentions end, in milliseconds since 1970. */
   readonly #graceEnds = new Set<number>();
+  #tables: MemoryTables | undefined;
   #downUntilMs = 0;
   #lastWriteAtMs = 0;
 
@@ -89,7 +92,10 @@ export class SimulatedStore implements EntityStore {
     };
     this.#store = new MemoryStore({
       clock: environment.clock,
-      createTables,
+      createTables: () => {
+        this.#tables = createTables();
+        return this.#tables;
+      },
       isReachable: (node) => !this.#cut.has(nameOf(node)),
       fate: (statement, _cluster, node) => {
         const fate = this.#fateFor(nameOf(node));
@@ -128,6 +134,25 @@ export class SimulatedStore implements EntityStore {
   /** @internal */
   retentionOf(cluster: string, kind: string): Promise<string | null> {
     return this.#store.retentionOf(cluster, kind);
+  }
+
+  /**
+   * Opens an application's transaction, for the option `tx`. As in PostgreSQL, its rows get their
+   * ids at once, and appear at the commit. It needs exactly one cluster that has opened this store.
+   *
+   * @internal
+   */
+  begin(): { readonly tx: Transaction; commit(): void } {
+    const [tables, commits] = [this.#tables as MemoryTables, [] as (() => void)[]];
+    const { clock } = this.#environment;
+    const post: Receiver['post'] = (row) =>
+      commits.push(tables.postUncommitted(row, clock.wallNow()));
+    return {
+      tx: { query: async () => ({ rows: [{ id: tables.id, post }] }) },
+      commit: () => {
+        for (const commit of commits.splice(0)) commit();
+      },
+    };
   }
 
   /**

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { play } from '../../campaigns/queues/play.ts';
 import { allOrFew } from '../support/cases.ts';
 
-test.each(allOrFew([2, 3, 4, 7], [3, 7]))(
+// In 136, a turn that was waiting for its permit retries a batch that has failed in another turn.
+test.each(allOrFew([3, 7, 136, 170], [3, 136]))(
   'a queue keeps its items, their order and its limits during faults, with seed %i',
   async (seed) => {
     const { finding, detail, calls } = await play(seed);

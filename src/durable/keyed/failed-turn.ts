@@ -2,6 +2,7 @@
 import { EntityError } from '../../errors/durable.ts';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
+import { STEPS } from '../../limits/steps.ts';
 import { unquotedText, withQuotable } from '../../redaction/quoted-secrets.ts';
 import { withoutUrlPasswords } from '../../redaction/redacted-text.ts';
 import { secretsIn } from '../../redaction/redaction.ts';
@@ -50,22 +51,29 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
   const secrets = secretsIn(inputs, (name) => host.isSecret(name));
   const error = withQuotable(forItem(turn.error, key, attempt), secrets);
   const isLast = isLastError(rules.step, attempt, error);
-  const isSplit = isLast && items.length > 1;
-  const delayMs = isLast ? 0 : retryDelayMs(rules.step, attempt, error, host.chance());
+  // With many retries, the good items of a batch must not wait until they expire with the bad one.
+  const isSplit = items.length > 1 && (isLast || attempt > STEPS.retries);
+  // After the last attempt, only the error's `retryAfterMs` delays the key's next call.
+  const delays = isLast ? { ...rules.step, minDelayMs: 0 } : rules.step;
+  const delayMs = retryDelayMs(delays, attempt, error, host.chance());
   const retryAt = Math.ceil(now() + delayMs);
   const next = isLast && !isSplit ? null : retryAt;
   host.attemptFailed({ step: 'run', key, attempt, error, retryAt: next, isItem: true });
-  const cleared = isRetry ? { failure: null } : {};
-  if (isSplit)
-    return { change: { ...cleared, careful: { items: items.length, size: 1 } }, follows: 'next' };
+  const goOn = (change: Partial<KeyContext>): TurnEnd => {
+    const cleared = { ...change, ...(isRetry && { failure: null }) };
+    if (delayMs === 0 || isShared(queueKey)) return { change: cleared, follows: 'next' };
+    const until = Math.max(context.retryAt, retryAt);
+    return { change: { ...cleared, retryAt: until }, follows: 'backOff' };
+  };
+  if (isSplit) return goOn({ careful: { items: items.length, size: 1 } });
   const isOrdered = !isShared(queueKey) && !isOwnKey(queueKey);
   if (isLast && (rules.mayFail || !isOrdered || fieldsOf(error).retryable === false)) {
     first.outcome = { reason: 'item_failed', cause: error };
-    return { change: cleared, follows: 'next' };
+    return goOn({});
   }
   const text = textOf(error);
   if (isShared(queueKey)) {
-    for (const each of items) backlog.moveAside(each, retryAt, text);
+    backlog.moveAside(items, retryAt, text);
     return { change: {}, follows: 'next' };
   }
   if (isLast) warnOfBlock(host, text);

@@ -8,15 +8,22 @@ type Calls = KeyContext['calls'];
 /** Calls within one such part of the window share an entry, which keeps the record small. */
 const PARTS = 20;
 
-function recent(calls: Calls, { perMs }: Rate): Calls {
-  const since = now() - perMs;
-  return calls.filter(([at]) => at > since);
+function recent(calls: Calls, { perMs }: Rate, at = now()): Calls {
+  const since = at - perMs;
+  return calls.filter(([last]) => last > since);
 }
 
+/** The most calls that one turn reserves. A crash makes all of them count, so they are few. */
+export const reservableOf = ({ count }: Rate): number => Math.ceil(count / PARTS);
+
 /** How many more calls the rate allows now. An open turn has reserved all of its calls. */
-export function allowanceOf({ calls, turns }: KeyContext, rate: Rate | undefined): number {
+export function allowanceOf(
+  { calls, turns }: KeyContext,
+  rate: Rate | undefined,
+  at: number,
+): number {
   if (rate === undefined) return Number.POSITIVE_INFINITY;
-  const made = recent(calls, rate).reduce((sum, [, count]) => sum + count, 0);
+  const made = recent(calls, rate, at).reduce((sum, [, count]) => sum + count, 0);
   return Object.values(turns).reduce((left, [reserved]) => left - reserved, rate.count - made);
 }
 

@@ -6,10 +6,13 @@ import type { Rate } from '../machine/limit.ts';
 export interface KeySettings {
   /**
    * How many calls of one key run at once, from 1 to 100. Above 1, items start in order, but may
-   * end in any order. Default: 1.
+   * end in any order. Fewer run at once if together they exceed 1 MiB. Default: 1.
    */
   readonly perKey?: number | undefined;
-  /** At most `count` calls of one key start within any window of `perMs`. Default: no limit. */
+  /**
+   * At most `count` calls of one key start within any window of `perMs`. Only a call that a crash
+   * has interrupted may be repeated beyond that. Default: no limit.
+   */
   readonly keyRate?: Rate | undefined;
 }
 
@@ -43,7 +46,7 @@ export interface KeyContext extends KeyFacts {
   readonly careful: { readonly items: number; readonly size: number } | null;
   /** The calls within the window of `keyRate`, oldest first. */
   readonly calls: readonly (readonly [at: number, count: number])[];
-  /** When the key, if it is still paused or blocked, next looks for expired items. */
+  /** When the key, if it is still held, next looks for expired items. */
   readonly expiresAt: number | null;
 }
 

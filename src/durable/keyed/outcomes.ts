@@ -6,10 +6,11 @@ import type { Parts, StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { Refusal } from '../executor/refusal.ts';
 import { eventHash } from '../record/event-hash.ts';
-import type { Outgoing } from '../record/message.ts';
+import { type Outgoing, writeMessage } from '../record/message.ts';
 import { idempotencyKeyOf } from '../record/request-id.ts';
+import { ITEM_PRINT } from '../store/backlogs.ts';
 import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
-import { type ReadItem, readItem } from './item.ts';
+import { type ItemEvent, type ReadItem, readItem } from './item.ts';
 
 export interface Item {
   readonly row: InboxRow;
@@ -30,11 +31,49 @@ export function isRefusal(outcome: Item['outcome']): outcome is Refusal {
   return typeof outcome === 'object' && outcome !== null && 'reason' in outcome;
 }
 
-/** Settles the `fresh` items whose `once` belongs to an earlier item, or to a stored receipt. */
+/** The message that moves an item to another key, with its `once`. */
+export function forwarded(
+  { row, once }: Item,
+  to: Pick<Outgoing, 'kind' | 'key'>,
+  form: RecordForm,
+  moved?: ItemEvent['moved'],
+): Outgoing {
+  const { event: given, by: from, trace } = readItem(row, form);
+  const event = form.writeEvent({ ...given, ...(moved && { moved }) }, (request) => request);
+  return { ...to, once, body: writeMessage({ type: 'event', from, event, back: null, trace }) };
+}
+
+/** What became of the first item with some `once`. A receipt stores this in its `print`. */
+interface Original {
+  readonly hash: string;
+  /** An item that is added from this time on is not a duplicate, in ms since 1970. */
+  readonly until: number;
+  /** The key to which the item has moved, or an empty string. */
+  readonly movedTo: string;
+}
+
+function originalOf(item: Item, until: number, form: RecordForm): Original {
+  const { outcome } = item;
+  const isMoved = typeof outcome === 'object' && outcome !== null && 'key' in outcome;
+  return { hash: hashOf(item, form), until, movedTo: isMoved ? outcome.key : '' };
+}
+
+const printOf = ({ hash, until, movedTo }: Original) => `${ITEM_PRINT}${hash} ${until} ${movedTo}`;
+
+function originalIn(print = ''): Original {
+  const [, hash = '', until = 0, movedTo = ''] = print.split(' ');
+  return { hash, until: Number(until), movedTo };
+}
+
+/**
+ * Settles the `fresh` items whose `once` belongs to an earlier item, or to a stored receipt. The
+ * duplicate of an item that has moved follows it, because that item may since have failed for good.
+ */
 export function settleDuplicates(
   fresh: readonly Item[],
   all: Iterable<Item>,
   record: StoredEntity,
+  kind: string,
   form: RecordForm,
 ): void {
   const unchecked = new Set(fresh);
@@ -44,22 +83,28 @@ export function settleDuplicates(
       firsts.set(item.once, item);
   for (const item of fresh) {
     const [id, first] = [item.once ?? '', firsts.get(item.once)];
-    const print = first ? hashOf(first, form) : record.answerTo(id)?.print;
-    if (print === undefined) firsts.set(id, item);
-    else if (print === hashOf(item, form)) item.outcome = 'duplicate';
-    else {
+    const { hash, until, movedTo } = first
+      ? originalOf(first, Number.POSITIVE_INFINITY, form)
+      : originalIn(record.receiptOf(id)?.print);
+    const own = item.row.at < until ? hashOf(item, form) : UNREADABLE;
+    if (own === UNREADABLE) firsts.set(id, first ?? item);
+    else if (movedTo !== '') item.outcome = forwarded(item, { kind, key: movedTo }, form);
+    else if (hash === own) item.outcome = 'duplicate';
+    else if (hash !== UNREADABLE) {
       const cause = new OnceConflictError(idempotencyKeyOf(id));
       item.outcome = { reason: 'once_conflict', cause };
     }
   }
 }
 
+/** Stands for the hash of a row that is not an item, which is refused when a turn reaches it. */
+const UNREADABLE = '';
+
 function hashOf({ row }: Item, form: RecordForm): string {
   try {
     return eventHash({ input: readItem(row, form).event.input }, form.outside);
   } catch {
-    // The row is refused when a turn reaches it.
-    return `unreadable ${row.id}`;
+    return UNREADABLE;
   }
 }
 
@@ -68,6 +113,7 @@ export function withSettled(
   parts: Parts,
   settled: readonly Item[],
   { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
+  onceForMs: number,
 ): Parts {
   const [ran, refused, ranOnce]: [number[], RefusedRow[], string[]] = [[], [], []];
   const [receipts, messages] = [[...parts.receipts], [...parts.messages]];
@@ -83,7 +129,8 @@ export function withSettled(
     ran.push(row.id);
     if (typeof outcome === 'object' && outcome) messages.push(outcome);
     if (once === null || outcome === 'duplicate') continue;
-    receipts.push({ id: once, print: hashOf(item, form), until: 0, answer: form.nothing.bytes });
+    const print = printOf(originalOf(item, at + onceForMs, form));
+    receipts.push({ id: once, print, until: 0, answer: form.nothing.bytes });
     ranOnce.push(once);
   }
   // After lost commits, the store reuses only ids above those that it still has. So if the newest

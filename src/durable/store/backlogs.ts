@@ -1,5 +1,12 @@
 /** The queries that show what waits in the inbox for the keys of a queue. */
 
+/**
+ * Begins the `print` of an item's receipt. A duplicate is recognized only when its turn comes, so
+ * `clean` keeps such a receipt for another `KEEP_RECEIPT_MS` while its key has an older row.
+ */
+export const ITEM_PRINT = 'item ';
+export const KEEP_RECEIPT_MS = 86_400_000;
+
 export interface BacklogQuery {
   readonly kind: string;
   /** The first key that the page may have. Keys are ordered by their UTF-8 bytes. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { limit } from '../../../src/machine.ts';
-import { failing, HOUR_MS, MINUTE_MS, range, startQueue } from './queue-site.ts';
+import { type Call, failing, HOUR_MS, MINUTE_MS, range, startQueue } from './queue-site.ts';
 
 describe('the items of a queue', () => {
   test('run in the order of concurrent calls of add, over several inserts and pages', async () => {
@@ -55,6 +55,29 @@ describe('the items of a queue', () => {
     expect([done, await letters()]).toEqual([['paid'], ['other once_conflict']]);
   });
 
+  test('are duplicates if they were added within `onceForMs`, however long they wait', async () => {
+    const { hooks, add, sim, done } = await startQueue();
+    await hooks.add('paid', { key: 'a', once: 'e-1' });
+    await sim.advance(1_000);
+    await hooks.pause('a');
+    await add('a', range(300));
+    await hooks.add('paid', { key: 'a', once: 'e-1' });
+    for (const _ of range(3)) await sim.skip(26 * HOUR_MS).then(() => sim.advance(2 * MINUTE_MS));
+    await hooks.add('paid again', { key: 'a', once: 'e-1' });
+    await hooks.resume('a');
+    await sim.advance(5_000);
+    expect(done).toEqual(['paid', ...range(300), 'paid again']);
+  });
+
+  test('keep the dead letter of a reused `once` when the first item finishes', async () => {
+    const { unsettled, settle, sim, letters } = await startQueue({
+      run: ({ takes }) => takes(500),
+    });
+    await settle(Promise.all([1, 2].map((n) => unsettled().add(n, { key: 'a', once: 'e-1' }))));
+    await sim.advance(5_000);
+    expect(await letters()).toEqual(['2 once_conflict']);
+  });
+
   test('that fill a read by themselves cause no further turns while one runs', async () => {
     const site = await startQueue({ perKey: 10, run: ({ takes }) => takes(20_000) });
     await site.add('a', Array(8).fill('x'.repeat(900_000)), 10_000);
@@ -96,5 +119,25 @@ describe('items without a key', () => {
       [1, 2].map((attempt) => [attempt, failed[0]?.key]),
     );
     expect(await site.letters()).toEqual(['0 item_failed']);
+  });
+
+  test('are retried as the same batch', async () => {
+    const run = ({ attempt }: Call) => attempt === 1 && Promise.reject(failing());
+    const { add, calls, done } = await startQueue({ batch: 10, run });
+    await add(null, range(160), 5_000);
+    expect([done.flat().length, calls.length]).toEqual([160, 32]);
+  });
+
+  test.each([
+    ['run once if the first has succeeded on its retry', 1, 2],
+    ['run again if the first has become a dead letter', 2, 3],
+  ])('with the same `once` %s', async (_, failures, expected) => {
+    const run = (): unknown => site.calls.length <= failures && Promise.reject(failing());
+    const site = await startQueue({ retries: 1, run });
+    for (const _ of range(3)) {
+      await site.hooks.add('mail', { once: 'm-1' });
+      await site.sim.advance(5_000);
+    }
+    expect([site.calls.length, site.done, await site.letters()]).toEqual([expected, ['mail'], []]);
   });
 });

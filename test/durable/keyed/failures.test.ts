@@ -54,6 +54,25 @@ describe('an item that fails', () => {
     expect(site.done).toEqual([3, 1, 2]);
   });
 
+  test('for good still delays its key for `retryAfterMs`', async () => {
+    const site = await startQueue({ run: failsOne({ retryable: false, retryAfterMs: MINUTE_MS }) });
+    await site.add('a', [1, 2], 50_000);
+    expect([site.done, await site.letters()]).toEqual([[], ['1 item_failed']]);
+    await site.sim.advance(11_000);
+    expect(site.done).toEqual([2]);
+  });
+
+  test('in a batch that is retried forever lets the items before it run', async () => {
+    const site = await startQueue({
+      batch: 3,
+      retries: Infinity,
+      maxDelayMs: 1_000,
+      run: failsOne(),
+    });
+    await site.add('a', range(3), MINUTE_MS);
+    expect(site.done).toEqual([[0]]);
+  });
+
   test('by a timeout is aborted with an error that has its own key and attempt', async () => {
     const { add, calls } = await startQueue({ timeoutMs: 500, run: ({ takes }) => takes(9_000) });
     await add('a', [1], 2_500);
@@ -116,6 +135,13 @@ describe('an item that may not run', () => {
       'later item_expired',
       ['a paused'],
     ]);
+  });
+
+  test('expires during a longer `retryAfterMs`', async () => {
+    const run = failsOne({ retryAfterMs: 100 * HOUR_MS });
+    const site = await startQueue({ expireAfterMs: MINUTE_MS, run });
+    await site.add('a', [1], 2 * MINUTE_MS);
+    expect(await site.letters()).toEqual(['1 item_expired']);
   });
 
   test('stays a dead letter for `forgetAfterMs`', async () => {

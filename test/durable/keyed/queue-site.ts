@@ -20,9 +20,10 @@ export interface Call {
   takes(ms: number): Promise<void>;
 }
 
-type Options = Partial<QueueOptions> & { batch?: number; run?(call: Call): unknown };
+type Options = Partial<QueueOptions> & { batch?: number | undefined; run?(call: Call): unknown };
 
-export async function startQueue({ run, ...options }: Options = {}) {
+export async function startQueue({ run, ...first }: Options = {}) {
+  let options = first;
   const calls: Call[] = [];
   /** The inputs whose calls have succeeded. */
   const done: unknown[] = [];
@@ -74,7 +75,8 @@ export async function startQueue({ run, ...options }: Options = {}) {
         .map(({ event, reason }) => `${event?.input} ${reason}`)
         .reverse(),
     states: async () => (await hooks.list()).map(({ key, value }) => `${key} ${value}`),
-    async deploy() {
+    async deploy(changes: Options = {}) {
+      options = { ...options, ...changes };
       await settle(sim.node('n1').cluster.stop());
       sim.kill('n1');
       sim.start('n1');

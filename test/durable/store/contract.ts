@@ -850,6 +850,31 @@ export function storeContract(
       ]);
     });
 
+    test('keep the expired receipt of an item while the key has an older row', async () => {
+      const { on, read, write } = await filled();
+      const at = (await read('a')).inbox[0]?.at ?? 0;
+      const receipt = (id: string, print: string, until: number) => {
+        return { id, print, until, answer: text('') };
+      };
+      const needed = receipt('=needed', 'item 1 2 ', at + 1);
+      const once = [needed, receipt('=over', 'item 1 2 ', at), receipt('=event', '1', at + 1)];
+      for (const key of ['a', 'empty']) await write(key, { once });
+      expect(await on.clean(at + 2 * HOUR_MS)).toBe(6);
+      const left = async (key: string) =>
+        (await read(key, { once: once.map(({ id }) => id) })).once.map(({ id }) => id);
+      expect([await left('a'), await left('empty')]).toEqual([['=needed'], []]);
+      expect(await on.clean(at + 3 * HOUR_MS)).toBe(0);
+    });
+
+    test('keep a dead letter that has reused a `once`, when that `once` runs', async () => {
+      const { on, read, write, send } = await post();
+      await send([newMessage('a', 'other', { once: '=x' })]);
+      const [{ id = 0 } = {}] = (await read('a')).inbox;
+      await write('a', { refused: [{ id, at: 5_000, reason: 'once_conflict', error: '' }] });
+      await write('a', { ranOnce: ['=x'] });
+      expect(await on.deadLetters(KIND, 9)).toHaveLength(1);
+    });
+
     test('are listed in pages that begin after an id', async () => {
       const { on } = await filled();
       const query = { kind: KIND, key: 'b', limit: 2 };

@@ -217,6 +217,11 @@ export class StoredEntity {
   }
 
   /** The stored receipt of a request. Null if there is none; undefined if it was not looked up. */
+  receiptOf(id: string): StoredReceipt | null | undefined {
+    return this.#answers?.get(storedId(id));
+  }
+
+  /** Like `receiptOf`, but null if the receipt of an idempotency key has expired. */
   answerTo(id: string): StoredReceipt | null | undefined {
     const answer = this.#answers?.get(storedId(id));
     const isOver = answer && isOnce(id) && answer.until <= expiryNow(this.#host);

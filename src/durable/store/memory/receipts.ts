@@ -1,5 +1,6 @@
 import { DURABLE } from '../../../limits/durable.ts';
 import { SortedSet } from '../../../support/sorted-set.ts';
+import { ITEM_PRINT, KEEP_RECEIPT_MS } from '../backlogs.ts';
 import { compareStrings } from '../comparators.ts';
 import type { StoredReceipt } from '../entity-store.ts';
 
@@ -69,10 +70,18 @@ export class ReceiptTable {
     return emptied;
   }
 
-  /** Removes receipts that expired before the given time, and returns their number. */
-  clean(before: number): number {
+  /**
+   * Removes or postpones (see `ITEM_PRINT`) the receipts that expired before the given time, and
+   * returns their number. `firstRowAt` is the time of an entity's first inbox row.
+   */
+  clean(before: number, firstRowAt: (entity: string) => number): number {
     const ended = this.#byExpiry.shift(({ until }) => until < before, DURABLE.maxCleaned);
-    for (const { entity, id } of ended) {
+    for (const row of ended) {
+      const { entity, id, print, until } = row;
+      if (print.startsWith(ITEM_PRINT) && firstRowAt(entity) < until) {
+        this.set(entity, { ...row, until: before + KEEP_RECEIPT_MS }, row.born);
+        continue;
+      }
       const rows = this.#entities.get(entity);
       rows?.delete(id);
       if (rows?.size === 0) this.#entities.delete(entity);

@@ -71,8 +71,8 @@ export const QUEUE_MUTANTS = [
     'a backoff ignores retryAfterMs',
     'retryAfterMs is ignored',
     `${KEYED}/failed-turn.ts`,
-    'retryDelayMs(rules.step, attempt, error,',
-    'retryDelayMs(rules.step, attempt, null,',
+    'retryDelayMs(delays, attempt, error,',
+    'retryDelayMs(delays, attempt, null,',
   ),
   bug(
     'open turns reserve nothing of keyRate',
@@ -92,7 +92,7 @@ export const QUEUE_MUTANTS = [
     'a turn makes many calls with one permit of a rate',
     'the rate of the limit is exceeded',
     `${KEYED}/queue-machine.ts`,
-    'limitOf(context)?.rate ||',
+    '|| limitOf(context)?.rate',
     '',
   ),
   bug(

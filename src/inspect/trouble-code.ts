@@ -35,6 +35,8 @@ export type TroubleCode =
    * `resolve`. If it is unreadable, deploy the missing part again, or `forget` the job.
    */
   | 'DEBOUNCE_BLOCKED'
+  /** An item of a queue has no retries left. Fix the cause or `drop` it, and call `resume`. */
+  | 'KEY_BLOCKED'
   /** A node's stop has interrupted an attempt of a step. Raise `leaveTimeoutMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /**

@@ -1,5 +1,5 @@
 /** Decides what becomes of the items of a call that has failed, and of their key. */
-import { EntityError } from '../../errors/durable.ts';
+import { KeyBlockedError } from '../../errors/durable.ts';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { STEPS } from '../../limits/steps.ts';
@@ -34,11 +34,6 @@ export interface TurnEnd {
   readonly change: Partial<KeyContext>;
   readonly follows: 'next' | 'backOff' | 'block';
 }
-
-const BLOCKED = {
-  text: 'it has no retries left, so its key is blocked, and the later items of that key wait',
-  hint: 'Fix the cause or drop() the item, and then call resume() for the key. To let a key go on by itself, set `mayFail: true`.',
-};
 
 export function afterFailure(rules: FailureRules, context: KeyContext, turn: FailedTurn): TurnEnd {
   const { key: queueKey, failure } = context;
@@ -76,7 +71,7 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
     backlog.moveAside(items, retryAt, text);
     return { change: {}, follows: 'next' };
   }
-  if (isLast) warnOfBlock(host, text);
+  if (isLast) host.warn(new KeyBlockedError(text));
   // Of calls that ran side by side, the oldest is retried first.
   const isKept = failure !== null && !isRetry && Number(failure.item) < first.row.id;
   const change = {
@@ -95,7 +90,7 @@ function withoutCall({ failure }: KeyContext, turn: FailedTurn): TurnEnd {
   if (fieldsOf(error).reason === 'timeout') return { change: {}, follows: 'next' };
   const text = textOf(error);
   host.attemptFailed({ step: 'run', key: '', attempt: 1, error, retryAt: null, isItem: true });
-  warnOfBlock(host, text);
+  host.warn(new KeyBlockedError(text));
   const item = `${backlog.first?.row.id ?? failure?.item ?? 0}`;
   return { change: { failure: { item, attempts: 1, error: text } }, follows: 'block' };
 }
@@ -103,9 +98,4 @@ function withoutCall({ failure }: KeyContext, turn: FailedTurn): TurnEnd {
 /** The error as it is stored, without the secrets of its items. */
 function textOf(error: unknown): string {
   return shortened(withoutUrlPasswords(unquotedText(thrownText(error), error)));
-}
-
-function warnOfBlock(host: EffectHost, cause: string): void {
-  const options = { cause, subject: `The item for ${host.id}`, wording: BLOCKED };
-  host.warn(new EntityError(host.id, 'item_failed', 'maybe', options));
 }

@@ -107,7 +107,9 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
 
 function causesOf(finding: Worded): KindTrouble['causes'] {
   if (finding.type !== 'blocked_keys') return 'causes' in finding ? finding.causes : [];
-  return finding.keys.map(({ key, error }) => ({ text: error, count: 1, keys: [key] }));
+  return [...Map.groupBy(finding.keys, ({ error }) => error)].map(([text, same]) => {
+    return { text, count: same.length, keys: same.map(({ key }) => key) };
+  });
 }
 
 function countOf(finding: Worded): number {

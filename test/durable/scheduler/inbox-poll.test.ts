@@ -4,9 +4,10 @@ import { InboxPoll } from '../../../src/durable/scheduler/inbox-poll.ts';
 import { TestClock } from '../../../src/testing/index.ts';
 
 test.each([
-  [1_000, 5_000],
-  [12_000, 15_000],
-])('after a poll that took %i ms, the next one waits for %i ms', async (tookMs, restMs) => {
+  [1_000, 5_000, false],
+  [12_000, 15_000, false],
+  [12_000, 10, true],
+])('after a poll of %i ms, the next waits %i ms (new shard: %s)', async (tookMs, restMs, isNew) => {
   const clock = new TestClock();
   const looks: number[] = [];
   const waitingKinds = async () => {
@@ -30,6 +31,7 @@ test.each([
   for (let steps = 0; looks.length < 2 && steps < 10; steps += 1) {
     clock.runNext();
     await new Promise((next) => setImmediate(next));
+    if (isNew && looks.length === 1 && clock.now() > tookMs) poll.gained();
   }
   poll.stop();
   expect(looks).toEqual([10, 10 + tookMs + restMs]);

@@ -69,7 +69,7 @@ export async function reportingService(setting: Setting = {}) {
         await sleep(10);
       };
       const machine = sequence<Report>()
-        .step('render', render, { ...options, limit: limit('renderer', permits) })
+        .step('render', render, { limit: limit('renderer', permits), ...options })
         .done();
       entities(cluster, defineKind({ name: 'reports', machine }), { store });
     },

@@ -1,5 +1,6 @@
 /** Groups and priorities of jobs that wait in the inbox behind a burst. */
 import { expect, test } from 'vitest';
+import { limit } from '../../../src/machine.ts';
 import { byTenant, type Report, reportingService, reportsOf } from './read-ahead.fixtures.ts';
 
 const ADA = { key: 'ada', tenant: 'ada' };
@@ -10,6 +11,13 @@ test.for([
   [
     'of a higher priority',
     { priority: ({ input }: { input: Report }) => Number(input.key === 'ada') },
+  ],
+  [
+    'of a lower priority under another limit',
+    {
+      priority: ({ input }: { input: Report }) => Number(input.key !== 'ada'),
+      limit: ({ input }: { input: Report }) => limit(input.tenant, { concurrency: 5 }),
+    },
   ],
 ] as const)('a job %s passes a burst in the inbox', async ([, options]) => {
   const { add, passing } = await reportingService({ options });

@@ -60,6 +60,21 @@ test('the outcome of an aborted job contains the last report, even if it was not
   expect(await outcome()).toEqual(stoppedAt(2));
 });
 
+test('the last report stays out of the context, which a view may show to browsers', async () => {
+  const { site, calls, cancel } = await started();
+  calls[0]?.report({ sent: 1 });
+  await cancel(true);
+  const { context } = await site.snapshot(site.kinds[0] as never, 'u');
+  expect(context.end).toEqual({ outcome: 'cancelled' });
+});
+
+test('a large report stays out of the outcome, since a parent may collect many', async () => {
+  const { calls, cancel, outcome } = await started();
+  calls[0]?.report({ text: 'x'.repeat(1_000) });
+  await cancel(true);
+  expect(await outcome()).toStrictEqual({ outcome: 'cancelled' });
+});
+
 test('a job that is aborted in a backoff after a restart keeps the report of its failed attempt', async () => {
   const { site, calls, cancel, state, outcome } = await started();
   calls[0]?.report({ sent: 3 });

@@ -57,8 +57,7 @@ export interface DeadLetterCalls {
    *   becomes a separate dead letter. When any event with that `once` runs, all these dead letters
    *   are deleted, so a later `resend` cannot run it twice.
    * - A dead letter with the reason `once_conflict` reuses the `once` of a different event that has
-   *   run, and is never deleted by another event. Discard it unless its event is really new.
-   *   `resend` can run it only after `onceForMs`
+   *   run. Discard it unless its event is really new. `resend` can run it only after `onceForMs`
    *   has passed, when the key has expired.
    * - If the event came from an `askEntity`, the asking entity has already received the refusal,
    *   and gets no reply when the event is resent.

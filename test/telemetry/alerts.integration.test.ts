@@ -48,7 +48,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
     execFileSync(promtool ?? '', args, { encoding: 'utf8' });
 
   test("accepts the package's alert rules", () => {
-    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 15 rules found');
+    expect(run('check', 'rules', RULES)).toContain('SUCCESS: 16 rules found');
   });
 
   test('sees each alert fire once per kind, whatever the number of nodes', () => {

@@ -60,6 +60,9 @@ export function afterFailure(rules: FailureRules, context: KeyContext, turn: Fai
     const until = Math.max(context.retryAt, retryAt);
     return { change: { ...cleared, retryAt: until }, follows: 'backOff' };
   };
+  // Items without a key promise no order, so the good ones must not wait behind the bad one.
+  if (isSplit && isOwnKey(queueKey))
+    for (const each of items) backlog.moveAside([each], retryAt, textOf(error));
   if (isSplit) return goOn({ careful: { items: items.length, size: 1 } });
   const isOrdered = !isShared(queueKey) && !isOwnKey(queueKey);
   if (isLast && (rules.mayFail || !isOrdered || fieldsOf(error).retryable === false)) {
@@ -97,5 +100,5 @@ function withoutCall({ failure }: KeyContext, turn: FailedTurn): TurnEnd {
 
 /** The error as it is stored, without the secrets of its items. */
 function textOf(error: unknown): string {
-  return shortened(withoutUrlPasswords(unquotedText(thrownText(error), error)));
+  return shortened(withoutUrlPasswords(unquotedText(thrownText(error), error))) || 'no message';
 }

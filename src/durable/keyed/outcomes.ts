@@ -1,6 +1,7 @@
 /** What has become of an item of a queue, and how a write of its key stores that. */
 import { OnceConflictError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
+import { QUEUES } from '../../limits/queues.ts';
 import type { EntityHost } from '../entity/host/entity-host.ts';
 import type { Parts, StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
@@ -10,7 +11,7 @@ import { type Outgoing, writeMessage } from '../record/message.ts';
 import { idempotencyKeyOf } from '../record/request-id.ts';
 import { ITEM_PRINT } from '../store/backlogs.ts';
 import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
-import { type ItemEvent, type ReadItem, readItem } from './item.ts';
+import { addedAtOf, isOwnKey, type ReadItem, readItem } from './item.ts';
 
 export interface Item {
   readonly row: InboxRow;
@@ -25,21 +26,30 @@ export interface Item {
   outcome: 'ran' | 'duplicate' | Refusal | Outgoing | null;
   /** True while a call has the item. */
   isClaimed: boolean;
+  /**
+   * An earlier item with the same `once` and another input. This one is refused only in the write
+   * that removes that one, because a later write would delete its dead letter (see `ranOnce`).
+   */
+  rival?: Item;
 }
 
 export function isRefusal(outcome: Item['outcome']): outcome is Refusal {
   return typeof outcome === 'object' && outcome !== null && 'reason' in outcome;
 }
 
-/** The message that moves an item to another key, with its `once`. */
+/**
+ * The message that moves an item to another key, with its `once` and its age. A duplicate that
+ * follows its original has no `error`.
+ */
 export function forwarded(
   { row, once }: Item,
   to: Pick<Outgoing, 'kind' | 'key'>,
   form: RecordForm,
-  moved?: ItemEvent['moved'],
+  retry: { readonly retryAt: number; readonly error: string },
 ): Outgoing {
   const { event: given, by: from, trace } = readItem(row, form);
-  const event = form.writeEvent({ ...given, ...(moved && { moved }) }, (request) => request);
+  const moved = { ...given, moved: { addedAt: addedAtOf(row, given), ...retry } };
+  const event = form.writeEvent(moved, (request) => request);
   return { ...to, once, body: writeMessage({ type: 'event', from, event, back: null, trace }) };
 }
 
@@ -55,7 +65,9 @@ interface Original {
 function originalOf(item: Item, until: number, form: RecordForm): Original {
   const { outcome } = item;
   const isMoved = typeof outcome === 'object' && outcome !== null && 'key' in outcome;
-  return { hash: hashOf(item, form), until, movedTo: isMoved ? outcome.key : '' };
+  // Only the key that runs the item knows when its `onceForMs` ends.
+  const hash = hashOf(item, form);
+  return isMoved ? { hash, until: Infinity, movedTo: outcome.key } : { hash, until, movedTo: '' };
 }
 
 const printOf = ({ hash, until, movedTo }: Original) => `${ITEM_PRINT}${hash} ${until} ${movedTo}`;
@@ -74,27 +86,38 @@ export function settleDuplicates(
   all: Iterable<Item>,
   record: StoredEntity,
   kind: string,
-  form: RecordForm,
+  { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
 ): void {
   const unchecked = new Set(fresh);
   const firsts = new Map<string | null, Item>();
   for (const item of all)
-    if (!unchecked.has(item) && item.outcome !== 'duplicate' && !isRefusal(item.outcome))
+    if (
+      !unchecked.has(item) &&
+      !item.rival &&
+      item.outcome !== 'duplicate' &&
+      !isRefusal(item.outcome)
+    )
       firsts.set(item.once, item);
   for (const item of fresh) {
     const [id, first] = [item.once ?? '', firsts.get(item.once)];
     const { hash, until, movedTo } = first
       ? originalOf(first, Number.POSITIVE_INFINITY, form)
       : originalIn(record.receiptOf(id)?.print);
-    const own = item.row.at < until ? hashOf(item, form) : UNREADABLE;
-    if (own === UNREADABLE) firsts.set(id, first ?? item);
-    else if (movedTo !== '') item.outcome = forwarded(item, { kind, key: movedTo }, form);
-    else if (hash === own) item.outcome = 'duplicate';
-    else if (hash !== UNREADABLE) {
-      const cause = new OnceConflictError(idempotencyKeyOf(id));
-      item.outcome = { reason: 'once_conflict', cause };
-    }
+    const own = until > 0 ? hashOf(item, form) : UNREADABLE;
+    if (own === UNREADABLE || addedAtOf(item.row, readItem(item.row, form).event) >= until)
+      firsts.set(id, first ?? item);
+    else if (movedTo !== '') {
+      const retry = { retryAt: Math.ceil(clock.wallNow()), error: '' };
+      item.outcome = forwarded(item, { kind, key: movedTo }, form, retry);
+    } else if (hash === own) item.outcome = 'duplicate';
+    else if (hash === UNREADABLE) continue;
+    else if (first) item.rival = first;
+    else item.outcome = conflictOf(item);
   }
+}
+
+export function conflictOf({ once }: Item): Refusal {
+  return { reason: 'once_conflict', cause: new OnceConflictError(idempotencyKeyOf(once ?? '')) };
 }
 
 /** Stands for the hash of a row that is not an item, which is refused when a turn reaches it. */
@@ -113,7 +136,7 @@ export function withSettled(
   parts: Parts,
   settled: readonly Item[],
   { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
-  onceForMs: number,
+  { key, onceForMs }: { readonly key: string; readonly onceForMs: number },
 ): Parts {
   const [ran, refused, ranOnce]: [number[], RefusedRow[], string[]] = [[], [], []];
   const [receipts, messages] = [[...parts.receipts], [...parts.messages]];
@@ -129,8 +152,10 @@ export function withSettled(
     ran.push(row.id);
     if (typeof outcome === 'object' && outcome) messages.push(outcome);
     if (once === null || outcome === 'duplicate') continue;
-    const print = printOf(originalOf(item, at + onceForMs, form));
-    receipts.push({ id: once, print, until: 0, answer: form.nothing.bytes });
+    const original = originalOf(item, at + onceForMs, form);
+    const isLinked = original.movedTo !== '' || isOwnKey(key);
+    const until = at + onceForMs + (isLinked ? QUEUES.movedReceiptMs : 0);
+    receipts.push({ id: once, print: printOf(original), until, answer: form.nothing.bytes });
     ranOnce.push(once);
   }
   // After lost commits, the store reuses only ids above those that it still has. So if the newest

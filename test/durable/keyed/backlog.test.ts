@@ -128,6 +128,27 @@ describe('items without a key', () => {
     expect([done.flat().length, calls.length]).toEqual([160, 32]);
   });
 
+  test('of a batch do not wait behind one that fails forever', async () => {
+    const run = ({ input }: Call) => (input as number[]).includes(0) && Promise.reject(failing());
+    const site = await startQueue({ batch: 10, retries: Infinity, maxDelayMs: 1_000, run });
+    await site.add(null, range(160), MINUTE_MS);
+    expect(site.done.flat()).toHaveLength(159);
+  });
+
+  test('are duplicates for `onceForMs` after a late retry, and not for longer', async () => {
+    const late = failing({ retryAfterMs: 30 * HOUR_MS });
+    const run = (): unknown => site.calls.length === 1 && Promise.reject(late);
+    const site = await startQueue({ run });
+    const counts = [];
+    for (const hours of [26, 5, 22, 2, 1]) {
+      await site.hooks.add('mail', { once: 'm-1' });
+      await site.sim.advance(5_000);
+      counts.push(site.done.length);
+      await site.sim.skip(hours * HOUR_MS).then(() => site.sim.advance(2 * MINUTE_MS));
+    }
+    expect(counts).toEqual([0, 0, 1, 1, 2]);
+  });
+
   test.each([
     ['run once if the first has succeeded on its retry', 1, 2],
     ['run again if the first has become a dead letter', 2, 3],

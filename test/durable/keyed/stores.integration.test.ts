@@ -43,6 +43,20 @@ test('on SQLite, a producer adds and lists items before a worker runs them', asy
   await expectToWorkWithoutWorker(sqliteStore(join(folder, 'hooks.db')));
 });
 
+test('items that are added before the node starts share their inserts', async () => {
+  const node = new LocalNode({ nodeName: 'worker', store: memoryStore() });
+  onTestFinished(() => node.cluster.stop());
+  const hooks = queue(node.cluster, defineQueue({ name: 'hooks', run() {} }));
+  const added = range(500).map((input) => hooks.add(input, { key: 'a' }));
+  // The calls that share an insert settle in the same tick.
+  const ticks = new Set<number>();
+  let tick = 0;
+  for (const each of added) void each.then(() => ticks.add(tick) && setImmediate(() => tick++));
+  await node.start();
+  await Promise.all(added);
+  expect(ticks.size).toBe(1);
+});
+
 test.each([
   [false, 'not_allowed'],
   [true, undefined],

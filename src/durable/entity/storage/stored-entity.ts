@@ -15,6 +15,7 @@ import type { HaltedCall } from '../../record/halted-calls.ts';
 import type { Outgoing } from '../../record/message.ts';
 import { type StoredNote, withNotes } from '../../record/notes.ts';
 import { isOnce, isPersistent, REOPENING, typeOfId } from '../../record/request-id.ts';
+import { ITEM_PRINT } from '../../store/backlogs.ts';
 import {
   type HistoryRow,
   type InboxRowId,
@@ -590,7 +591,8 @@ export class StoredEntity {
 
   #storedAnswer({ id, print, until, answer }: Receipt): StoredReceipt {
     const keptMs = isOnce(id) ? this.#assignment.kind.onceForMs : DURABLE.messageForMs;
-    const hasOwnExpiry = !isPersistent(id) || id.startsWith(REOPENING);
+    const hasOwnExpiry =
+      !isPersistent(id) || id.startsWith(REOPENING) || print?.startsWith(ITEM_PRINT);
     const kept = hasOwnExpiry ? until : this.#host.clock.wallNow() + keptMs;
     return { id: storedId(id), print: print ?? '', answer, until: kept };
   }

@@ -70,7 +70,7 @@ test('the last report stays out of the context, which a view may show to browser
 
 test('a large report stays out of the outcome, since a parent may collect many', async () => {
   const { calls, cancel, outcome } = await started();
-  calls[0]?.report({ text: 'x'.repeat(1_000) });
+  calls[0]?.report({ error: new Error('x'.repeat(1_000)) });
   await cancel(true);
   expect(await outcome()).toStrictEqual({ outcome: 'cancelled' });
 });

@@ -21,6 +21,12 @@ describe('a turn that has waited for its permit', () => {
     expect(done).toEqual([['early'], ...range(20)]);
   });
 
+  test('makes one call for each permit after a deploy has added a `rate`', async () => {
+    const { deploy, done } = await withWaitingTurn();
+    await deploy({ limit: limit('slow', { rate: { count: 2, perMs: HOUR_MS } }) });
+    expect(done).toEqual(['early', 0, 1]);
+  });
+
   test('obeys a `keyRate` that was configured meanwhile', async () => {
     const { hooks, sim, done } = await withWaitingTurn();
     await hooks.configure('late', { keyRate: { count: 2, perMs: HOUR_MS } });

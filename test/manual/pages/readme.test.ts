@@ -70,6 +70,7 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
     Math.round(rateOf('Messages', 'chartmesh', 1) / rateOf('Messages', 'moleculer', 1)),
     rateOf(topics, '3 processes, small', 1) / rateOf(topics, '3 processes, small', 3),
     rateOf(workflows, 'chartmesh', 2) / rateOf(workflows, 'Restate', 2),
+    rateOf('Queues', 'a queue with 200 keys', 1) / rateOf('Queues', 'BullMQ on Redis', 1),
     rateOf(queues, 'BullMQ on PostgreSQL', 4) / rateOf(queues, 'chartmesh', 4),
   ];
   const claims = section(readme, 'Performance').matchAll(/([\d.]+)\s+times\s+as\s+fast/g);

@@ -26,11 +26,6 @@ export interface Item {
   outcome: 'ran' | 'duplicate' | Refusal | Outgoing | null;
   /** True while a call has the item. */
   isClaimed: boolean;
-  /**
-   * An earlier item with the same `once` and another input. This one is refused only in the write
-   * that removes that one, because a later write would delete its dead letter (see `ranOnce`).
-   */
-  rival?: Item;
 }
 
 export function isRefusal(outcome: Item['outcome']): outcome is Refusal {
@@ -44,11 +39,12 @@ export function isRefusal(outcome: Item['outcome']): outcome is Refusal {
 export function forwarded(
   { row, once }: Item,
   to: Pick<Outgoing, 'kind' | 'key'>,
-  form: RecordForm,
+  { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
   retry: { readonly retryAt: number; readonly error: string },
 ): Outgoing {
   const { event: given, by: from, trace } = readItem(row, form);
-  const moved = { ...given, moved: { addedAt: addedAtOf(row, given), ...retry } };
+  const times = { addedAt: addedAtOf(row, given), movedAt: Math.floor(clock.wallNow()) };
+  const moved = { ...given, moved: { ...times, ...retry } };
   const event = form.writeEvent(moved, (request) => request);
   return { ...to, once, body: writeMessage({ type: 'event', from, event, back: null, trace }) };
 }
@@ -86,17 +82,13 @@ export function settleDuplicates(
   all: Iterable<Item>,
   record: StoredEntity,
   kind: string,
-  { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
+  host: Pick<EntityHost, 'form' | 'clock'>,
 ): void {
+  const { form } = host;
   const unchecked = new Set(fresh);
   const firsts = new Map<string | null, Item>();
   for (const item of all)
-    if (
-      !unchecked.has(item) &&
-      !item.rival &&
-      item.outcome !== 'duplicate' &&
-      !isRefusal(item.outcome)
-    )
+    if (!unchecked.has(item) && item.outcome !== 'duplicate' && !isRefusal(item.outcome))
       firsts.set(item.once, item);
   for (const item of fresh) {
     const [id, first] = [item.once ?? '', firsts.get(item.once)];
@@ -107,17 +99,13 @@ export function settleDuplicates(
     if (own === UNREADABLE || addedAtOf(item.row, readItem(item.row, form).event) >= until)
       firsts.set(id, first ?? item);
     else if (movedTo !== '') {
-      const retry = { retryAt: Math.ceil(clock.wallNow()), error: '' };
-      item.outcome = forwarded(item, { kind, key: movedTo }, form, retry);
+      item.outcome = forwarded(item, { kind, key: movedTo }, host, { retryAt: 0, error: '' });
     } else if (hash === own) item.outcome = 'duplicate';
-    else if (hash === UNREADABLE) continue;
-    else if (first) item.rival = first;
-    else item.outcome = conflictOf(item);
+    else if (hash !== UNREADABLE) {
+      const cause = new OnceConflictError(idempotencyKeyOf(id));
+      item.outcome = { reason: 'item_conflict', cause };
+    }
   }
-}
-
-export function conflictOf({ once }: Item): Refusal {
-  return { reason: 'once_conflict', cause: new OnceConflictError(idempotencyKeyOf(once ?? '')) };
 }
 
 /** Stands for the hash of a row that is not an item, which is refused when a turn reaches it. */

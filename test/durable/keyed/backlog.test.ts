@@ -52,7 +52,7 @@ describe('the items of a queue', () => {
     expect(await states()).toEqual([]);
     for (const input of ['paid', 'other']) await hooks.add(input, { key: 'a', once: 'e-1' });
     await sim.advance(1_000);
-    expect([done, await letters()]).toEqual([['paid'], ['other once_conflict']]);
+    expect([done, await letters()]).toEqual([['paid'], ['other item_conflict']]);
   });
 
   test('are duplicates if they were added within `onceForMs`, however long they wait', async () => {
@@ -75,7 +75,7 @@ describe('the items of a queue', () => {
     });
     await settle(Promise.all([1, 2].map((n) => unsettled().add(n, { key: 'a', once: 'e-1' }))));
     await sim.advance(5_000);
-    expect(await letters()).toEqual(['2 once_conflict']);
+    expect(await letters()).toEqual(['2 item_conflict']);
   });
 
   test('that fill a read by themselves cause no further turns while one runs', async () => {
@@ -126,6 +126,26 @@ describe('items without a key', () => {
     const { add, calls, done } = await startQueue({ batch: 10, run });
     await add(null, range(160), 5_000);
     expect([done.flat().length, calls.length]).toEqual([160, 32]);
+  });
+
+  test('keep the dead letter of a reused `once` when the first is added again', async () => {
+    const run = ({ attempt }: Call) => attempt === 1 && Promise.reject(failing());
+    const { hooks, sim, done, letters } = await startQueue({ run });
+    for (const input of [1, 2, 1]) {
+      await hooks.add(input, { once: 'm-1' });
+      await sim.advance(5_000);
+    }
+    expect([done, await letters()]).toEqual([[1], ['2 item_conflict']]);
+  });
+
+  test('run when they are resent after they have expired in their backoff', async () => {
+    const late = failing({ retryAfterMs: HOUR_MS });
+    const run = (): unknown => site.calls.length === 1 && Promise.reject(late);
+    const site = await startQueue({ expireAfterMs: 5 * MINUTE_MS, run });
+    await site.add(null, ['mail'], 6 * MINUTE_MS);
+    expect(await site.hooks.resend({ all: true })).toBe(1);
+    await site.sim.skip(HOUR_MS).then(() => site.sim.advance(MINUTE_MS));
+    expect(site.done).toEqual(['mail']);
   });
 
   test('of a batch do not wait behind one that fails forever', async () => {

@@ -866,6 +866,15 @@ export function storeContract(
       expect(await on.clean(at + 3 * HOUR_MS)).toBe(0);
     });
 
+    test('keep the dead letter of an item that has reused a `once`, when that `once` runs', async () => {
+      const { on, read, write, send } = await post();
+      await send([newMessage('a', 'other', { once: '=x' })]);
+      const [{ id = 0 } = {}] = (await read('a')).inbox;
+      await write('a', { refused: [{ id, at: 5_000, reason: 'item_conflict', error: '' }] });
+      await write('a', { ranOnce: ['=x'] });
+      expect(await on.deadLetters(KIND, 9)).toHaveLength(1);
+    });
+
     test('are listed in pages that begin after an id', async () => {
       const { on } = await filled();
       const query = { kind: KIND, key: 'b', limit: 2 };

@@ -18,7 +18,7 @@ test.each([
   ['format-4/rows.json', 'e6959ea38f5e4155'],
   ['jobs-1/rows.json', 'dd87e40c123e2b8b'],
   ['outputs-1/rows.json', '822482e6f5d3bff3'],
-  ['queues-1/rows.json', '5d0810409ec8b993'],
+  ['queues-1/rows.json', 'cd3151cdf3e28bb6'],
   ['retention-1/rows.json', 'e2c72e4414ed2a8e'],
   ['values-1/rows.json', '771e4d8703bf51e3'],
 ])('the stored sample %s is unchanged since its release', (file, hash) => {

@@ -103,8 +103,8 @@ export class DeadLetters {
    * that prefix, so the comparison adds it.
    */
   removeProcessed(kind: string, key: string, ids: readonly string[]): void {
-    const hasRun = ({ once, body }: DeadLetter) =>
-      once !== null && ids.includes(body ? once : `=${once}`);
+    const hasRun = ({ once, body, reason }: DeadLetter) =>
+      once !== null && reason !== 'item_conflict' && ids.includes(body ? once : `=${once}`);
     this.#remove(this.#to(kind, key).filter(hasRun));
   }
 

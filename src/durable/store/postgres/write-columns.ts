@@ -64,9 +64,9 @@ export const insertHistory = (select: string) => `
   ${select}
   on conflict (cluster, kind, key, born, revision) do update set at = excluded.at, body = excluded.body`;
 
-/** Selects the `ctid` of each dead letter of an entity whose receipt id is in the JSON array. */
+/** Selects the `ctid` of each dead letter that the receipt ids in the JSON array supersede. */
 export const deadLettersWith = (kind: string, key: string, ids: string) => `
       select ctid place from chartmesh_dead
       where cluster = $1 and kind = ${kind} and key between ${key} and ${key}
-        and ${ids} ? (${DEAD_LETTER_RECEIPT_ID})
+        and reason <> 'item_conflict' and ${ids} ? (${DEAD_LETTER_RECEIPT_ID})
       order by key, born, id offset 0`;

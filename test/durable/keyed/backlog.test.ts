@@ -144,7 +144,7 @@ describe('items without a key', () => {
     const site = await startQueue({ expireAfterMs: 5 * MINUTE_MS, run });
     await site.add(null, ['mail'], 6 * MINUTE_MS);
     expect(await site.hooks.resend({ all: true })).toBe(1);
-    await site.sim.skip(HOUR_MS).then(() => site.sim.advance(MINUTE_MS));
+    await site.sim.advance(5_000);
     expect(site.done).toEqual(['mail']);
   });
 

@@ -173,7 +173,13 @@ function queueOf(options: Options): object {
       : given && ungrouped(given);
   const rules = rulesOf(step(async () => {}, { ...pick(STEP_OPTIONS), limit }));
   const { machine, hooks } = queueMachine({
-    ...{ run, batch, perKey, keyRate, schema, expireAfterMs, mayFail },
+    run,
+    batch,
+    perKey,
+    keyRate,
+    schema,
+    expireAfterMs,
+    mayFail,
     step: rules ?? refuse('the step has no rules'),
   });
   const kind = defineKind({

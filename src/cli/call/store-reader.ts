@@ -123,7 +123,8 @@ export class StoreReader implements Reader {
     if (first && (turns === undefined || lastTurn === undefined)) return undefined;
     const source = { kind: { name: kind }, store, form, isSecret, maxBytes: Infinity };
     return {
-      ...{ kind, view },
+      kind,
+      view,
       backlogs: (from, limit) => listBacklogs(source, { from, limit }),
       items: (key, page) => listItems(source, { key, ...page }),
       hide: (text) => redactedText(text, isSecret),

@@ -43,7 +43,10 @@ export async function servedQueue(
   await calls.started;
   const reader = new InventoryReader(cluster);
   return {
-    ...{ kind, hide, calls, options },
+    kind,
+    hide,
+    calls,
+    options,
     backlogs: (from, limit) => readBacklogs(cluster, kind, { from, limit }, options),
     items: (key, page) => calls.items(key, page, options),
     view: (key) => reader.show({ machine: `entity:${kind}`, key }, options),
@@ -70,7 +73,12 @@ export async function keyRowOf(
   const { state = null, since = null, halted = null, context } = found ?? {};
   const { settings = {}, failure, retryAt = 0 } = fieldsOf(context) as Partial<KeyFacts>;
   return {
-    ...{ key, state, since, halted, settings, retryAt },
+    key,
+    state,
+    since,
+    halted,
+    settings,
+    retryAt,
     held: found?.holder ? holderText(found.holder, found.invocations, []) : null,
     failure: failure ? { ...failure, error: hide(failure.error) } : null,
     count: Math.min(count, QUEUES.maxCounted),

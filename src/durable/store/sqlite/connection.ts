@@ -13,6 +13,8 @@ import {
  */
 const MAX_PREPARED = 200;
 
+export type Begin = 'begin' | 'begin immediate';
+
 /** Wraps a database to hide the differences between drivers, and caches prepared statements. */
 export class Connection {
   /**
@@ -57,6 +59,15 @@ export class Connection {
 
   exec(script: string): void {
     this.#database.exec(script);
+  }
+
+  /**
+   * Starts a transaction, or fails as busy while the application has an unfinished write on this
+   * connection, such as an iterator over `update ... returning`. `begin` alone would take that write
+   * into the transaction, so that a rollback would undo it, but SQLite refuses a savepoint then.
+   */
+  begin(statement: Begin): void {
+    this.exec(this.isShared ? `savepoint chartmesh; release chartmesh; ${statement}` : statement);
   }
 
   /** Returns the number of changed rows. */

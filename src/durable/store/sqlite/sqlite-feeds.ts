@@ -162,7 +162,7 @@ export class FeedScheduler {
       try {
         check();
         this.#second ??= checkpoints.configure(connection.second());
-        this.#second.exec('begin immediate');
+        this.#second.begin('begin immediate');
         return this.#second;
       } catch (error) {
         if (!isBusy(error)) throw error;

@@ -152,6 +152,24 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect((await read).tag).toBe(record.tag);
   });
 
+  test('waits for an unfinished `update ... returning` of the application, and does not undo it', async () => {
+    const { database, store } = application();
+    const { clock, waiting } = patientClock();
+    const session = await ownerOf(store, clock);
+    database.exec('create table mails (sent); insert into mails values (0), (0), (0)');
+    // `libsql` reads 100 rows ahead, which would finish a short statement.
+    database.exec('insert into mails select 0 from mails a, mails b, mails c, mails d, mails e');
+    const statement = database.prepare('update mails set sent = 1 returning sent');
+    const iterate = fieldOf(statement, 'iterate');
+    const rows: Iterator<unknown> = typeof iterate === 'function' && iterate.call(statement);
+    rows.next();
+    const written = session.write(newRecord(LIFE, 'a'));
+    await waiting();
+    while (!rows.next().done);
+    expect(await written).toBe(true);
+    expect(numberOf(database, 'select sum(sent) from mails')).toBe(246);
+  });
+
   test('reports a full disk, and resumes when there is space', async () => {
     const { database, store } = application();
     const session = await ownerOf(store);

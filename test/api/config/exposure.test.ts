@@ -68,7 +68,31 @@ describe('a secret that is a placeholder', () => {
   });
 });
 
-it.each([undefined, 'undefined'])(
+describe('a secret of fewer than 16 bytes', () => {
+  const SHORT = 'fifteen bytes..';
+
+  it.each([
+    [{ host: '0.0.0.0', clusterSecret: SHORT }, '"0.0.0.0"'],
+    [{ host: '0.0.0.0', clusterSecret: [SHORT, 'changeme'], tls: true }, '"0.0.0.0"'],
+    [{ host: '127.0.0.1', advertiseHost: '192.0.2.1', clusterSecret: SHORT }, '"192.0.2.1"'],
+  ])('is refused by `start` if other hosts can reach the node: %j', async (options, host) => {
+    await expect(localNode().start({ nodeName: 'a', port: 0, ...options })).rejects.toThrow(
+      `clusterSecret is shorter than 16 bytes, so anybody who reaches ${host} could guess it`,
+    );
+  });
+
+  it('is accepted on loopback', async () => {
+    expect((await startedNode('a', { clusterSecret: SHORT })).getStatus()).toBe('running');
+  });
+
+  it('is accepted beside a long one, but `setSecrets` refuses to keep only the short one', async () => {
+    const a = await startedNode('a', { host: '0.0.0.0', clusterSecret: [SHORT, SECRET] });
+    a.setSecrets([SECRET, SHORT]);
+    expect(() => a.setSecrets(SHORT)).toThrow('is shorter than 16 bytes');
+  });
+});
+
+it.each([undefined, 'undefined', 'test'])(
   'a simulation, which opens no port, accepts the secret %j',
   async (clusterSecret) => {
     const sim = createSimulation({ nodes: 2, config: { clusterSecret } });

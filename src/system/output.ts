@@ -5,6 +5,11 @@
 import { fieldsOf } from '../fields.ts';
 import type { Logger } from '../ports.ts';
 import { ErrorRedactor } from '../redaction/error-redactor.ts';
+import { hideEverywhere } from '../redaction/redacted-text.ts';
+import { secretVariables } from './secret-variables.ts';
+
+// Every process that can log loads this module.
+hideEverywhere(secretVariables);
 
 /**
  * Lines are dropped while stderr has buffered more than this. It holds thousands of lines, so lines

@@ -14,6 +14,13 @@ test.each([
   ['GET /a?authorization=Basic YTpi failed', 'GET /a?authorization=[hidden] failed'],
   ['sent Bearer abcdefgh12', 'sent Bearer [hidden]'],
   ['no postgres://ann:p@ss@db/shop', 'no postgres://ann:[hidden]@db/shop'],
+  ['no postgres://ann:a/b+c@db:5432/shop', 'no postgres://ann:[hidden]@db:5432/shop'],
+  ['failed: DB_PASS=abc ./migrate', 'failed: DB_PASS=[hidden] ./migrate'],
+  ['Uid=ann;Pwd=abc; smtpPass: abc', 'Uid=ann;Pwd=[hidden]; smtpPass: [hidden]'],
+  [
+    `ghp_${'a'.repeat(36)}, sk-${'a'.repeat(48)}, AKIA${'A'.repeat(16)}`,
+    '[hidden], [hidden], [hidden]',
+  ],
   ['sk_live_4eC39 or eyJhb.eyJzd.c2ln', '[hidden] or [hidden]'],
   ['4242 4242 4242 4242 of ann@example.org.', '[hidden] of [hidden].'],
 ])('`redactedText` hides the secret in the text: %s', (text, redacted) => {
@@ -24,6 +31,9 @@ test.each([
 test.each([
   'CardError: 503 from the provider',
   'web@shop.example.org:4369 has order 4242424242424241 since 1798313228006',
+  'bypass=cache, passed: 17, pass_rate=3',
+  'http://registry:4873/@shop/cart http://[::1]:4873/@shop/cart file://C:/shop/@types/node',
+  `task-${'1'.repeat(48)}`,
   'connect ECONNREFUSED 127.0.0.1:5432',
 ])('`redactedText` leaves a text without secrets unchanged: %s', (text) => {
   expect(redactedText(text, isSecretName)).toBe(text);

@@ -19,8 +19,10 @@ export const CONNECT_OPTIONS: Types = {
 export function wrongOption(options: object | undefined, types: Types): TypeError | undefined {
   for (const [name, value] of Object.entries(options ?? {})) {
     const type = types[name];
-    if (value == null || typeof value === type) continue;
-    const problem = type ? `must be of type ${type}` : `is not one of ${Object.keys(types)}`;
+    if (value == null || (typeof value === type && !Number.isNaN(value))) continue;
+    const problem = type
+      ? `must be of type ${type}${Number.isNaN(value) ? ', and not NaN' : ''}`
+      : `is not one of ${Object.keys(types)}`;
     return new TypeError(`The option ${JSON.stringify(name)} ${problem}`);
   }
   return undefined;

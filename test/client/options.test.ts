@@ -20,6 +20,7 @@ function openPage(options: object) {
 test.each([
   ['ask', { onse: 'a' }, 'The option "onse" is not one of timeoutMs,once'],
   ['ask', { merge: () => undefined }, 'The option "merge" is not one of timeoutMs,once'],
+  ['ask', { timeoutMs: Number.NaN }, 'The option "timeoutMs" must be of type number, and not NaN'],
   ['create', { timeoutMs: '5s' }, 'The option "timeoutMs" must be of type number'],
 ])('`%s` with the options %j rejects, and sends nothing', async (method, options, message) => {
   const { page, call } = openPage({});
@@ -47,6 +48,10 @@ test('`connect` throws for an option of the wrong type', () => {
       message: 'The option "headers" must be of type function',
     }),
   );
+});
+
+test('`connect` throws for `timeoutMs: NaN`', () => {
+  expect(() => openPage({ timeoutMs: Number.NaN })).toThrow('"timeoutMs" must be of type number');
 });
 
 test('valid, undefined and null options are accepted', async () => {

@@ -98,7 +98,7 @@ export class UnknownMessageError extends ShardingError {
  * is the reply, so the request has already been handled.
  *
  * Payloads are JSON. Values that JSON would silently change are refused too: maps, sets, errors,
- * references, `NaN` and nested bytes.
+ * references, functions, symbols, `NaN` and nested bytes.
  */
 export class InvalidPayloadError extends ShardingError {
   readonly code = 'INVALID_PAYLOAD';

@@ -150,6 +150,8 @@ describe('a scoped client', () => {
     ['an infinite number', Number.NEGATIVE_INFINITY, 'the value is -Infinity'],
     ['nested bytes', { data: Buffer.from('x') }, 'data is bytes'],
     ['a BigInt', { ids: [1, 2n] }, 'ids[1] is a BigInt'],
+    ['a function', { total: () => 42 }, 'total is a function'],
+    ['a symbol', [Symbol('a')], '[0] is a symbol'],
     ['a promise', { user: Promise.resolve() }, 'user is a Promise'],
     ['headers', { of: new Headers({ a: '1' }) }, 'of is a Headers'],
     ['a reference', { to: new SomeRef() }, 'to is a reference'],

@@ -102,6 +102,7 @@ function lossIn(value: unknown): string | null {
   if (typeof value === 'number') return Number.isFinite(value) ? null : ` is ${value}`;
   // Some programs give BigInts a method `toJSON`.
   if (typeof value === 'bigint') return 'toJSON' in BigInt.prototype ? null : ' is a BigInt';
+  if (typeof value === 'function' || typeof value === 'symbol') return ` is a ${typeof value}`;
   if (typeof value !== 'object' || value === null) return null;
   if (Array.isArray(value)) return lossInItems(value);
   if (Object.getPrototypeOf(value) !== Object.prototype) {

@@ -35,6 +35,7 @@ export class FaultyStore {
   records = (...args) => this.#store.records(...args);
   clustersWith = (...args) => this.#store.clustersWith(...args);
   retentionOf = (...args) => this.#store.retentionOf(...args);
+  leasesOf = (...args) => this.#store.leasesOf(...args);
 
   async open(cluster, clock, options) {
     const session = await this.#store.open(cluster, clock, options);

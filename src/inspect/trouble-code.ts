@@ -88,8 +88,8 @@ export type TroubleCode =
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
   /**
-   * Another node serves the kind without one of its feeds. Transitions on that node may be missing
-   * from the feed. If the feed is new, finish the deploy, and then call `backfill`.
+   * A node of 2.0.0 serves the kind without one of its feeds. Transitions on that node may be
+   * missing from the feed. If the feed is new, finish the deploy, and then call `backfill`.
    */
   | 'FEEDS_DIFFER'
   /**

@@ -303,6 +303,7 @@ function deferredStore(store: () => SimulatedStore): EntityStore {
     records: (...args) => store().records(...args),
     clustersWith: (kind) => store().clustersWith(kind),
     retentionOf: (cluster, kind) => store().retentionOf(cluster, kind),
+    leasesOf: (cluster) => store().leasesOf(cluster),
   };
 }
 

@@ -7,7 +7,7 @@ import type { Clock, ClusterStore, OpenOptions } from '../../ports.ts';
 import type { EntityStore, StoreSession } from './entity-store.ts';
 import { OPERATION_NAMES } from './operations.ts';
 
-const OF_STORE = ['addressOf', 'records', 'clustersWith', 'retentionOf'];
+const OF_STORE = ['addressOf', 'records', 'clustersWith', 'retentionOf', 'leasesOf'];
 const OF_SESSION = [...OPERATION_NAMES, 'beginFeed', 'close'];
 const HINT =
   'Pass the result of postgresStore(), sqliteStore() or memoryStore(). If you wrap a store, use a Proxy that forwards every method, both of the store and of the sessions that its open() returns.';

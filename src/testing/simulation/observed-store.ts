@@ -13,6 +13,7 @@ export function observedStore(
     records: (...args) => store.records(...args),
     clustersWith: (kind) => store.clustersWith(kind),
     retentionOf: (cluster, kind) => store.retentionOf(cluster, kind),
+    leasesOf: (cluster) => store.leasesOf(cluster),
     open: async (cluster, clock) => {
       const session = await store.open(cluster, clock);
       opened(session);

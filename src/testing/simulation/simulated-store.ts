@@ -9,6 +9,7 @@ import type { StatementFate } from '../../durable/store/memory/memory-session.ts
 import { MemoryStore } from '../../durable/store/memory/memory-store.ts';
 import { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
 import type { Receiver } from '../../durable/store/memory/user-transaction.ts';
+import type { StoredLease } from '../../durable/store/retention-session.ts';
 import type { Transaction } from '../../durable/store/transaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
@@ -134,6 +135,11 @@ export class SimulatedStore implements EntityStore {
   /** @internal */
   retentionOf(cluster: string, kind: string): Promise<string | null> {
     return this.#store.retentionOf(cluster, kind);
+  }
+
+  /** @internal */
+  leasesOf(cluster: string): Promise<readonly StoredLease[]> {
+    return this.#store.leasesOf(cluster);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** A node warns while another running node lacks one of its feeds, or names a limit differently. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
+import { PeerChecks } from '../../../src/durable/serving/peer-checks.ts';
 import { limit, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
@@ -35,10 +36,19 @@ async function deploy(old: AnyKind, next: AnyKind, killsOld = false) {
   return reports.sort();
 }
 
-test('the node with a new feed reports once that the old node lacks it', async () => {
-  expect(await deploy(mails(null, ['audit']), mails(null, ['audit', 'search']))).toEqual([
-    expect.stringMatching(/^n2 FEEDS_DIFFER mails: n1\S* serves .* the feed "search"/),
-  ]);
+test('a node reports once that a node of 2.0.0, whose lease names no chart, lacks its feed', () => {
+  const reports: string[] = [];
+  const checks = new PeerChecks({
+    node: 'new',
+    isOwn: (life) => life === 1,
+    troubled: (kind, error) => reports.push(`${kind} ${error.code}: ${error.message}`),
+  });
+  for (const beat of [1, 2, 3])
+    checks.renewed([
+      { life: 1, name: 'new', beat, serves: [{ kind: 'mails', version: 1, feeds: ['search'] }] },
+      { life: 2, name: 'old', beat, serves: [{ kind: 'mails', version: 1 }] },
+    ]);
+  expect(reports).toEqual([expect.stringMatching(/^mails FEEDS_DIFFER: old serves .* "search"/)]);
 });
 
 test('both nodes report a renamed limit once', async () => {
@@ -56,6 +66,7 @@ const bills = defineKind({ name: 'bills', machine: mails('bank').machine });
 
 test.for([
   ['a limit has new settings', mails('smtp'), mails('smtp', [], 5)],
+  ['a feed is new, which the old node then writes too', mails(null), mails(null, ['search'])],
   ['a step gets its first limit', mails(null), mails('smtp')],
   ['the old node serves another kind', bills, mails('smtp', ['search'])],
 ] as const)('nothing is reported if %s', async ([, old, next]) => {

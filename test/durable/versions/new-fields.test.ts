@@ -19,10 +19,10 @@ const cards = (context: object, ifMissing?: unknown, migrate?: Migrations) =>
 const OLD = { plan: 'pro' };
 const NEW = { plan: 'pro', limit: 50 };
 const REFUSAL =
-  "the context of 'k' has the new field 'limit', which stored entities lack: add meta: { ifMissing: { limit: VALUE } } to that machine, or set the field in a migration";
+  "the context of 'k' has the new field 'limit', which stored entities lack: add meta: { ifMissing: { limit: VALUE } } to that machine, or set the field in a migration. To serve the kind anyway, pass { ifIncompatible: 'serve' } to entities()";
 
 async function stored(kind = cards(OLD), event = 'look') {
-  const deploy = new Deploy();
+  const deploy = new Deploy('refuse');
   await deploy.serve(kind);
   await deploy.sim.settle(deploy.tell('k', 'a', [event]));
   return deploy;
@@ -59,7 +59,7 @@ describe('a new field without `ifMissing`', () => {
   });
 
   test('is accepted in a kind without entities, and in a hot reload', async () => {
-    const deploy = new Deploy();
+    const deploy = new Deploy('refuse');
     await deploy.serve(cards({}));
     await deploy.serve(cards(OLD));
     await deploy.sim.settle(deploy.tell('k', 'a', ['look']));

@@ -2,6 +2,7 @@ import { StoreError } from '../../../errors/stores.ts';
 import type { Clock } from '../../../ports.ts';
 import type { EntityStore, StoreSession } from '../entity-store.ts';
 import type { StoreAddress } from '../letters.ts';
+import type { StoredLease } from '../retention-session.ts';
 import { checkCluster } from '../storable.ts';
 import type { CommittedStatement } from './memory-feeds.ts';
 import {
@@ -90,6 +91,11 @@ export class MemoryStore implements EntityStore {
   /** @internal */
   async retentionOf(cluster: string, kind: string): Promise<string | null> {
     return this.#clusters.get(cluster)?.readRetention([kind]).rows[0]?.body ?? null;
+  }
+
+  /** @internal */
+  async leasesOf(cluster: string): Promise<readonly StoredLease[]> {
+    return this.#clusters.get(cluster)?.readRetention([]).leases ?? [];
   }
 
   /**

@@ -18,9 +18,10 @@ import { checkUsable, find } from './tables.ts';
  * long-lived snapshot blocks vacuum.
  */
 const pageWith = (fields: string, from: string) => `
-select key, encode(body, 'base64'), fields from (
+select key, encode(body, 'base64'), fields, halted from (
   select *, sum(length(body)) over (order by key) - length(body) before from (
-    select key, body, ${fields} fields from ${from} and key > $3 and body is not null
+    select key, body, ${fields} fields, halted is not null halted
+    from ${from} and key > $3 and body is not null
     order by key limit ${DURABLE.scanRecords}
   ) e
 ) e where before < ${DURABLE.scanBytes} order by key`;
@@ -53,9 +54,12 @@ export async function* recordsIn(
       for (let after = ''; after !== keys?.at(-1);) {
         const values = [cluster, kind, after, ...(keys ? [textArray(keys)] : [])];
         const rows = await connections.run(statement, values, LIMIT_MS);
-        const page: readonly ScannedRecord[] = rows.map(([key, body, stored]) => {
-          return { key: key ?? '', body: Buffer.from(body ?? '', 'base64'), ...fieldsIn(stored) };
-        });
+        const page: readonly ScannedRecord[] = rows.map(([key, body, stored, halted]) => ({
+          key: key ?? '',
+          body: Buffer.from(body ?? '', 'base64'),
+          ...fieldsIn(stored),
+          ...(halted === 't' && { isHalted: true }),
+        }));
         const last = page.at(-1);
         if (last === undefined) break;
         after = last.key;

@@ -5,6 +5,7 @@
 import {
   RETENTION_PREFIX,
   type RetentionSwap,
+  type StoredLease,
   type StoredRetentions,
 } from '../retention-session.ts';
 import { textArray } from './binary-array.ts';
@@ -12,6 +13,10 @@ import type { Connections } from './connections.ts';
 
 const setting = (kind: string, key: string) => `chartmesh_history
   where cluster = $1 and kind = '${kind}' and key = ${key} and born = 0 and revision = 0`;
+
+const LEASES = `array(
+    select json_build_object('life', life, 'beat', beat, 'serves', serves, 'hasEnded', gone)
+    from chartmesh_life where cluster = $1)`;
 
 const READ = `
 select json_build_object(
@@ -25,15 +30,10 @@ select json_build_object(
     from unnest($2::text[]) k (name) left join lateral (
       select at, body from ${setting('/', `'${RETENTION_PREFIX}' || k.name`)} limit 1
     ) r on true),
-  'leases', array(
-    select json_build_object('life', life, 'beat', beat, 'serves', serves, 'hasEnded', gone)
-    from chartmesh_life where cluster = $1))::text`;
+  'leases', ${LEASES})::text`;
 
-/**
- * Checks whether this role may read `chartmesh_history`. The result is null if the table is
- * missing, as in storage format 1.
- */
-const IS_READABLE = `select has_table_privilege(to_regclass('chartmesh_history'), 'select')`;
+/** Checks whether this role may read a table. The result is null if the table is missing. */
+const IS_READABLE = `select has_table_privilege(to_regclass($1), 'select')`;
 const BODY = `select convert_from(body, 'UTF8') from ${setting('/', '$2')}`;
 
 const SWAP = `
@@ -69,16 +69,29 @@ export async function swapRetention(
 }
 
 /** Implements `EntityStore.retentionOf`, then closes the connections. */
-export async function retentionIn(
+export function retentionIn(
   connections: Connections,
   cluster: string,
   kind: string,
 ): Promise<string | null> {
+  return readOnce(connections, 'chartmesh_history', BODY, [cluster, RETENTION_PREFIX + kind]);
+}
+
+/** Implements `EntityStore.leasesOf`, then closes the connections. */
+export async function leasesIn(
+  connections: Connections,
+  cluster: string,
+): Promise<readonly StoredLease[]> {
+  const query = `select to_json(${LEASES})::text`;
+  return JSON.parse((await readOnce(connections, 'chartmesh_life', query, [cluster])) ?? '[]');
+}
+
+async function readOnce(connections: Connections, table: string, query: string, values: string[]) {
   try {
-    const [[isReadable] = []] = await connections.run(IS_READABLE, []);
+    const [[isReadable] = []] = await connections.run(IS_READABLE, [table]);
     if (isReadable !== 't') return null;
-    const [[body] = []] = await connections.run(BODY, [cluster, RETENTION_PREFIX + kind]);
-    return body ?? null;
+    const [[value] = []] = await connections.run(query, values);
+    return value ?? null;
   } finally {
     await connections.close();
   }

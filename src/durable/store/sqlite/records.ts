@@ -12,7 +12,10 @@ import { hasTable } from './schema.ts';
 import { statementOf } from './sqlite-searches.ts';
 import { Transactions } from './transactions.ts';
 
-type Row = Omit<ScannedRecord, 'fields'> & { readonly fields: string | null };
+interface Row extends Pick<ScannedRecord, 'key' | 'body'> {
+  readonly fields: string | null;
+  readonly halted: string | null;
+}
 
 const pageWhere = (keys: string) => `
 from chartmesh_entity where cluster = :cluster and kind = :kind and ${keys} and body is not null
@@ -47,8 +50,16 @@ export async function* recordsIn(
       bytes += sizes[limit]?.size ?? 0;
     }
     const column = isUpToDate() ? 'fields' : 'null as fields';
-    const rows = connection.all<Row>(`select key, body, ${column} ${from}`, { ...values, limit });
-    return rows.map(({ key, body, fields }) => ({ key, body, ...fieldsIn(fields) }));
+    const rows = connection.all<Row>(`select key, body, halted, ${column} ${from}`, {
+      ...values,
+      limit,
+    });
+    return rows.map(({ key, body, fields, halted }) => ({
+      key,
+      body,
+      ...fieldsIn(fields),
+      ...(halted !== null && { isHalted: true }),
+    }));
   };
   const isUsed = () => hasTable(connection, 'chartmesh_entity');
   if (!(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {

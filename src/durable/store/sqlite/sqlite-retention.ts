@@ -6,6 +6,7 @@ import {
   RETENTION_PREFIX,
   type RetentionRow,
   type RetentionSwap,
+  type StoredLease,
   type StoredRetentions,
 } from '../retention-session.ts';
 import type { Connection } from './connection.ts';
@@ -45,13 +46,17 @@ export function readRetention(statements: Statements, kinds: readonly string[]):
   return {
     now: time?.now ?? 0,
     rows: kinds.flatMap((kind) => statements.all<RetentionRow>(READ, { kind })),
-    leases: statements.all<LeaseColumns>(LEASES).map(({ life, beat, serves, gone }) => ({
-      life,
-      beat,
-      serves: JSON.parse(serves),
-      hasEnded: gone !== 0,
-    })),
+    leases: statements.all<LeaseColumns>(LEASES).map(leaseIn),
   };
+}
+
+function leaseIn({ life, beat, serves, gone }: LeaseColumns): StoredLease {
+  return { life, beat, serves: JSON.parse(serves), hasEnded: gone !== 0 };
+}
+
+/** Implements `EntityStore.leasesOf`. */
+export function leasesIn(connection: Connection, cluster: string): readonly StoredLease[] {
+  return connection.all<LeaseColumns>(LEASES, { cluster }).map(leaseIn);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { type AnyKind, defineKind, entities } from '../../../src/durable/index.ts';
 import { PeerChecks } from '../../../src/durable/serving/peer-checks.ts';
+import { fieldsOf } from '../../../src/fields.ts';
 import { limit, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
@@ -41,7 +42,8 @@ test('a node reports once that a node of 2.0.0, whose lease names no chart, lack
   const checks = new PeerChecks({
     node: 'new',
     isOwn: (life) => life === 1,
-    troubled: (kind, error) => reports.push(`${kind} ${error.code}: ${error.message}`),
+    troubled: (kind, error) =>
+      reports.push(`${kind} ${fieldsOf(error).code}: ${fieldsOf(error).message}`),
   });
   for (const beat of [1, 2, 3])
     checks.renewed([

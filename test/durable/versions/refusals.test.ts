@@ -1,9 +1,12 @@
 /** A starting node refuses a machine that would break stored entities, and `check` agrees. */
 import { describe, expect, test } from 'vitest';
+import type { AnyStateMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { sequence, step } from '../../../src/machine.ts';
 import type { LooseKind } from './deploy.ts';
 import { orders, rollout } from './rollout.ts';
+
+type Amount = { amount: number };
 
 const done = { type: 'final' };
 const waitingIn = (state: string, options = {}) =>
@@ -56,7 +59,7 @@ describe('a lost name', () => {
     const keys = Array.from({ length: 600 }, (_, at) => `crowd-${at}`);
     await cluster.wait(Promise.all(keys.map((key) => cluster.on().create(key, {}))));
     await cluster.add('a', 'go');
-    const next = chart('unpaid', { version: 2, migrate: { 1: { context: (old) => old } } });
+    const next = chart('unpaid', { version: 2, migrate: { 1: { context: (old: Amount) => old } } });
     expect(await cluster.start('n2', next)).toMatch(GONE);
   });
 
@@ -174,11 +177,11 @@ describe('an emergency deploy', () => {
 
 describe('a version that was rolled back', () => {
   const context = { amount: 50 };
-  const second = (convert) =>
+  const second = (convert: (old: Amount) => Amount) =>
     waitingIn('open', { config: { context }, version: 2, migrate: { 1: { context: convert } } });
   const first = waitingIn('open', { config: { context }, migrate: { 2: {} } });
-  const unchanged = second((old) => ({ amount: old.amount }));
-  const inCents = second((old) => ({ amount: old.amount * 100 }));
+  const unchanged = second((old: Amount) => ({ amount: old.amount }));
+  const inCents = second((old: Amount) => ({ amount: old.amount * 100 }));
   async function rolledBack() {
     const cluster = await rollout(waitingIn('open', { config: { context } }));
     await cluster.deploy(unchanged);
@@ -192,7 +195,7 @@ describe('a version that was rolled back', () => {
     expect(
       await cluster.start(
         'n2',
-        second((o) => ({ amount: o.amount })),
+        second((o: Amount) => ({ amount: o.amount })),
       ),
     ).toBe('starts');
   });
@@ -230,7 +233,7 @@ describe('a new field', () => {
     );
     expect(await cluster.deploy(cards(context, { 'limits.daily': 500 }))).toBe('starts');
     const snapshot = await cluster.wait(cluster.on().get('a').snapshot());
-    expect(snapshot.context).toEqual({ limits: { single: 100, daily: 500 } });
+    expect(snapshot).toHaveProperty('context', { limits: { single: 100, daily: 500 } });
   });
 
   test.for([
@@ -257,7 +260,7 @@ describe('a new field', () => {
 
 describe('a new part of a sequence', () => {
   const charging = sequence().step('charge', () => {});
-  const jobs = (parts, minorVersion?: number) =>
+  const jobs = (parts: { done(): AnyStateMachine }, minorVersion?: number) =>
     defineKind({ name: 'orders', machine: parts.done(), minorVersion }) as LooseKind;
   const mailing = charging.step('mail', () => {});
   const TEXT = "running nodes would finish new jobs of 'orders' without the new part 'mail'";
@@ -290,7 +293,7 @@ describe('a new feed', () => {
       await cluster.wait(Promise.all(keys.map((key) => cluster.on().create(key, {}))));
       await cluster.start('n2', selling(['sales']));
       const paid = new Set<string>();
-      cluster.on('n2').feed('sales', async ({ key, event }) => {
+      cluster.on('n2').feed('sales' as never, async ({ key, event }) => {
         if (event.type === 'pay') paid.add(key);
       });
       await cluster.wait(

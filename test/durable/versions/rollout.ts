@@ -1,7 +1,13 @@
 /** A simulated cluster whose nodes each start with their own definition of the kind `orders`. */
 import { onTestFinished } from 'vitest';
 import { setup } from 'xstate';
-import { check, defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
+import {
+  check,
+  defineKind,
+  type EntitiesOf,
+  entities,
+  migrateAll,
+} from '../../../src/durable/index.ts';
 import { createSimulation, type SimulationOptions } from '../../../src/testing/index.ts';
 import type { LooseKind } from './deploy.ts';
 
@@ -20,15 +26,17 @@ export function orders(states: object, { actors, delays, config, ...options }: P
 type Parts = { actors?: object; delays?: object; config?: object; [option: string]: unknown };
 
 export async function rollout(first: LooseKind, options: Partial<SimulationOptions> = {}) {
-  const code = new Map<string, readonly [LooseKind, object?]>();
-  const served = new Map<string, ReturnType<typeof entities<LooseKind>>>();
+  const code = new Map<string, { kind: LooseKind; serving: object }>();
+  const served = new Map<string, EntitiesOf<LooseKind>>();
+  const on = (name = 'n1') => served.get(name) as EntitiesOf<LooseKind>;
   const troubles: string[] = [];
   const sim = createSimulation({
     seed: 1,
     nodes: 3,
     ...options,
     onStart: ({ name, cluster }) => {
-      served.set(name, entities(cluster, ...code.get(name)));
+      const { kind, serving } = code.get(name) ?? {};
+      served.set(name, entities(cluster, kind as LooseKind, serving) as never);
       cluster.events$.subscribe((event) => {
         if (event.type === 'entity.troubled') troubles.push((event.error as Error).message);
       });
@@ -41,10 +49,10 @@ export async function rollout(first: LooseKind, options: Partial<SimulationOptio
     sim.kill(name);
   };
   /** Resolves to 'starts', or to the refusal, after which the node is stopped. */
-  const start = async (name: string, kind: LooseKind, serving?: object) => {
-    code.set(name, [kind, serving]);
+  const start = async (name: string, kind: LooseKind, serving: object = {}) => {
+    code.set(name, { kind, serving });
     sim.start(name);
-    const refusal = await wait(served.get(name).started.catch((error) => error));
+    const refusal = await wait(on(name).started.catch((error) => error));
     if (!refusal) return 'starts';
     await stop(name);
     return refusal.message.replace('Invalid use of entities: ', '').replace(/\. To serve .*/, '');
@@ -58,7 +66,7 @@ export async function rollout(first: LooseKind, options: Partial<SimulationOptio
     start,
     stop,
     check: checked,
-    on: (name = 'n1') => served.get(name),
+    on,
     migrate: (kind: LooseKind) => wait(migrateAll(kind, { store: sim.store })),
     /** Replaces the code of n1. */
     async deploy(kind: LooseKind, serving?: object) {
@@ -67,7 +75,7 @@ export async function rollout(first: LooseKind, options: Partial<SimulationOptio
     },
     /** Creates an entity, sends it the events, and lets it leave the memory. */
     async add(key: string, ...types: string[]) {
-      const entity = await wait(served.get('n1').create(key, {}));
+      const entity = await wait(on().create(key, {}));
       for (const type of types) await wait(entity.ask({ type }));
       await sim.advance(100);
     },

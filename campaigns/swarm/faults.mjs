@@ -60,13 +60,19 @@ export class Faults {
     }[type]();
   }
 
-  /** Adds a worker of the next release, and then replaces the others one by one. */
+  /** Release 3 is the code of release 1, with migrations from release 2. */
   async #deploy(gapMs) {
+    await this.#roll(2, gapMs);
+    if (this.#world.plan.options.rollback) await this.#roll(3, gapMs);
+  }
+
+  /** Adds a worker of the release, and then replaces the others one by one. */
+  async #roll(release, gapMs) {
     const world = this.#world;
-    world.release = 2;
+    world.release = release;
     await this.#join();
     for (const name of [...world.plan.workers, 'spare']) {
-      if (world.nodes.get(name).release === 2) continue;
+      if (world.nodes.get(name).release === release) continue;
       await world.sleep(gapMs);
       await this.#restart(name, 100);
     }

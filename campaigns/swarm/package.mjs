@@ -9,6 +9,7 @@ import {
   SINCE_1_2,
   SINCE_1_3,
   SINCE_2_0,
+  SINCE_3_0,
 } from './plan/features.mjs';
 
 const ENTRIES = ['client', 'console', 'web', 'testing', 'durable', 'machine'];
@@ -32,6 +33,7 @@ export async function loadPackage(folder) {
     ...(/^(0|1\.[01])\./.test(version) ? SINCE_1_2 : []),
     ...(/^(0|1\.[012])\./.test(version) ? SINCE_1_3 : []),
     ...(/^[01]\./.test(version) ? SINCE_2_0 : []),
+    ...(/^[012]\./.test(version) ? SINCE_3_0 : []),
   ];
   return { ...chartmesh, lacks };
 }

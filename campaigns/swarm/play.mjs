@@ -7,6 +7,7 @@ import { judgeAttempts } from './oracles/attempts.mjs';
 import { judgeAvailability, judgeTopics } from './oracles/cluster.mjs';
 import { judgeCounts } from './oracles/counts.mjs';
 import { judgeDebounced } from './oracles/debounced.mjs';
+import { judgeMistake, judgeRefusals } from './oracles/deploys.mjs';
 import { judgeEvents } from './oracles/events.mjs';
 import { endOf } from './oracles/excuses.mjs';
 import { judgeHalts } from './oracles/halts.mjs';
@@ -46,6 +47,7 @@ const DIARY_ORACLES = [
   judgeChats,
   judgeVisits,
   judgeEvents,
+  judgeRefusals,
 ];
 
 /** Resolves to pairs of a broken rule and its first case, and to counts. `print` gets the trace. */
@@ -93,6 +95,7 @@ async function playPhases(world) {
   await judgeRecords(world);
   await endWatches(world);
   await judgeRest(world, baseline);
+  await judgeMistake(world);
 }
 
 async function endWatches(world) {

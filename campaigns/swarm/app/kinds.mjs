@@ -37,22 +37,25 @@ function definitionOf(site) {
     newField,
     ...plain
   } = kind.options;
-  const change = node.release === 2 && (newField === 'migration' ? 'field' : migration);
+  const change = node.release > 1 && (newField === 'migration' ? 'field' : migration);
+  const isNew = node.release === 2;
   const renamed = change === 'rename' && !chart && kind.parts.find(({ type }) => type === 'step');
   const renames = renamed ? { [renamed.name]: `${renamed.name}New` } : {};
   const group = ({ context }) => groupOf(world.plan, idOf(kind.name, context.input));
   return {
     ...plain,
-    machine: chart ? chartOf(site) : sequenceOf(site, renames),
+    machine: chart ? chartOf(site) : sequenceOf(site, isNew ? renames : {}),
     ...(schedule && { schedule: world.chartmesh.cron(...SCHEDULES[schedule].cron) }),
     ...(feed && { feeds: ['log'] }),
     ...(history && { history: { keepMs: 3_600_000 } }),
     ...(index && { index: { group } }),
-    ...(node.release === 2 && world.plan.options.minorVersion && { minorVersion: 1 }),
-    ...(change && {
-      version: 2,
-      migrate: { 1: renamed ? renaming(renames) : migrationOf(change) },
-    }),
+    ...(isNew && world.plan.options.minorVersion && { minorVersion: 1 }),
+    ...(change &&
+      isNew && { version: 2, migrate: { 1: renamed ? renaming(renames) : migrationOf(change) } }),
+    ...(change &&
+      !isNew && {
+        migrate: { 2: renamed ? renaming({ [`${renamed.name}New`]: renamed.name }) : {} },
+      }),
   };
 }
 

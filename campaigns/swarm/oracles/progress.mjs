@@ -46,6 +46,10 @@ export function judgeProgress(world) {
       // A shard that has to move starts no attempt while its others run (docs/entities/workers.md).
       const isHeld = mayBeMoving(world, from, at) && recent.some(({ kind }) => kind === job.kind);
       if (isFreeEverywhere && !isHeld) find('a step waits beside a free permit');
+      // In a rollback, the last node of the higher version keeps the kind until it stops.
+      const keepsKind = (node) =>
+        node.isWorker && node.release === 2 && node.exitedAt > from - 10_000;
+      if (world.release === 3 && !isFreeEverywhere && world.diary.nodes.some(keepsKind)) continue;
       const canTake = (node) => node.startedAt < from - 10_000 && node.release === world.release;
       if (isFreeEverywhere || (free.some(canTake) && !recent.some(({ id }) => id === job.id)))
         stranded.add(job.name);

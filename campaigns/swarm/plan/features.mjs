@@ -39,6 +39,9 @@ export const SINCE_1_3 = ['forgetSoonerMs'];
 /** The feature that plan/fields.mjs adds, and that 1.3.0 lacks. */
 export const SINCE_2_0 = ['newField'];
 
+/** The features that plan/deploys.mjs adds, and that 2.0.0 lacks. */
+export const SINCE_3_0 = ['rollback', 'mistake'];
+
 /** The feature that plan/floods.mjs adds. */
 const OF_FLOODS = ['flood'];
 
@@ -68,6 +71,7 @@ export const FEATURES = [
   ...SINCE_1_2,
   ...SINCE_1_3,
   ...SINCE_2_0,
+  ...SINCE_3_0,
   ...OF_FLOODS,
   ...OF_LINKS,
 ];

@@ -3,6 +3,7 @@
 import { times } from '../lists.mjs';
 import { withAdditions } from './additions.mjs';
 import { withChanges } from './changes.mjs';
+import { withCheckedDeploys } from './deploys.mjs';
 import { createDraw } from './draw.mjs';
 import { GENTLE, HARSH, without } from './features.mjs';
 import { withNewFields } from './fields.mjs';
@@ -33,7 +34,8 @@ export function planFor({ seededRandom, lacks }, seed, { omitted = [], scale = 1
   const changed = withChanges(createDraw(seededRandom(seed).fork('changes')), added);
   const timed = withSoonerTimes(createDraw(seededRandom(seed).fork('retention')), changed);
   const whole = withNewFields(createDraw(seededRandom(seed).fork('fields')), timed);
-  const slowed = withSlowLinks(seededRandom(seed).fork('links'), withFlood(whole));
+  const checked = withCheckedDeploys(createDraw(seededRandom(seed).fork('deploys')), whole);
+  const slowed = withSlowLinks(seededRandom(seed).fork('links'), withFlood(checked));
   return without(slowed, [...lacks, ...omitted]);
 }
 

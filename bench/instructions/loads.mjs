@@ -66,6 +66,14 @@ export const LOADS = {
       return async () => assert.ok((await room.ask({ type: 'add' })) > 0);
     },
   },
+  event: {
+    size: 100,
+    batches: 5,
+    async start() {
+      const entity = await (await serve(counter)).create('a');
+      return async () => assert.ok((await entity.ask({ type: 'add' })) > 0);
+    },
+  },
   job: {
     size: 20,
     batches: 2,

@@ -1,5 +1,5 @@
-// Counts the instructions of a small ask, a room's event, a job and a creation in a burst, beside the
-// last release. Unlike times, these counts show a change of a few percent on a busy host.
+// Counts the instructions of a small ask, an event of a room or an entity, a job and a creation in a
+// burst, beside the last release. Unlike times, these counts show a small change on a busy host.
 //   npm run bench -- instructions [--only ask] [--rounds 3] [--optimized]
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { judged, showGoals } from '../support/goals.mjs';
 import { machine } from '../support/machine.mjs';
 import { hasRelease, releaseDist, TODAYS_DIST } from '../support/release.mjs';
 
-const LOADS = ['ask', 'room', 'job', 'creation'];
+const LOADS = ['ask', 'room', 'event', 'job', 'creation'];
 const MAX_RATIO = 1.03;
 /**
  * `warmUp` is the number of rounds before the counting begins. V8 still optimizes the code of a job

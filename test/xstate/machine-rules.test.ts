@@ -144,7 +144,7 @@ const cart = (config: object, ...first: unknown[]) =>
 const textOf = (error: unknown): string =>
   error instanceof Error ? `${error.message} ${textOf(error.cause)}` : '';
 
-describe.each(HOSTS)('in %s', (_, host) => {
+describe.each(HOSTS)('in %s', (hostName, host) => {
   describe.each(PLACES)('%s', (__, placed) => {
     /** Sends `go` to an instance for each key, and returns the replies or the texts of the errors. */
     async function answers(machine: AnyStateMachine, ...keys: string[]): Promise<unknown[]> {
@@ -185,8 +185,9 @@ describe.each(HOSTS)('in %s', (_, host) => {
         expect(await answers(machine, 'ann', 'bob')).toEqual([['ann'], ['bob']]);
     });
 
-    test('keeps the identity of frozen literals, and of what functions and enqueueActions assign', async () => {
-      const [frozen, shared] = [Object.freeze({}), {}];
+    test('keeps the identity of frozen literals, and within a transition that of what functions assign', async () => {
+      // Only entities copy a constant that has contents, and only after the transition.
+      const [frozen, shared] = [Object.freeze({}), { plan: 'free' }];
       const actions = [
         assign({ a: frozen, b: () => shared }),
         enqueueActions(({ enqueue }) => enqueue.assign({ c: shared })),
@@ -196,9 +197,98 @@ describe.each(HOSTS)('in %s', (_, host) => {
         ]),
       ];
       const machine = machineOf({ context: () => ({ d: shared }), on: { go: { actions } } });
-      expect(await answers(machine, 'ann')).toEqual([[true, true, true, true]]);
+      const isCopied = hostName === 'an entity';
+      expect(await answers(machine, 'ann')).toEqual([[true, true, true, !isCopied]]);
+    });
+
+    test('replaces an empty constant that a function returns only in entities and rooms', async () => {
+      const isOwn = hostName === 'an entity' || hostName === 'a room';
+      for (const build of [
+        (items: unknown) => cart({ context: () => ({ items }) }),
+        (items: unknown) =>
+          cart(
+            {},
+            assign(() => ({ items })),
+          ),
+        (items: unknown) => cart({}, assign({ items: () => items })),
+        (items: unknown) => cart({}, enqueued(assign({ items }))),
+      ]) {
+        const [, second] = await answers(build([]), 'ann', 'bob');
+        expect(second).toEqual(isOwn ? ['bob'] : ['ann', 'bob']);
+      }
+    });
+
+    test('keeps the identity of an empty array that an assign takes from the context', async () => {
+      type Piles = { context: { piles: unknown[]; spare: unknown; from: unknown; to: unknown } };
+      const actions = [
+        assign(({ context }) => ({ from: context.spare, to: context.piles[1] })),
+        reply(({ context: { piles, spare, from, to } }: Piles) => [
+          from === spare,
+          piles.indexOf(to),
+        ]),
+      ];
+      const machine = machineOf({
+        context: { piles: [[], []], spare: [] },
+        on: { go: { actions } },
+      });
+      expect(await answers(machine, 'ann')).toEqual([[true, 1]]);
     });
   });
+});
+
+describe('the constants of an entity', () => {
+  const items = reply(({ context }: { context: { items: unknown } }) => context.items);
+
+  async function served(config: object) {
+    const sim = await simulation();
+    const ask = await sim.settle(entity(sim.node('n1'), machineOf(config)));
+    return (key: string, type: string) => sim.settle(ask(key, { type, item: key }));
+  }
+
+  test.for<[string, (defaults: object) => { context?: unknown; reset?: unknown }]>([
+    ['its context function', (defaults) => ({ context: () => ({ ...defaults }) })],
+    ['an assign', (defaults) => ({ reset: assign(() => ({ ...defaults })) })],
+    ['an enqueued assign', (defaults) => ({ reset: enqueued(assign({ ...defaults })) })],
+  ])('are copied if %s returns them with contents', async ([, build]) => {
+    const { context = {}, reset = [] } = build({ items: ['gift'] });
+    const ask = await served({
+      context,
+      on: { reset: { actions: reset }, go: { actions: [add, items] } },
+    });
+    for (const key of ['ann', 'bob', 'cy', 'dee']) {
+      await ask(key, 'reset');
+      expect(await ask(key, 'go')).toEqual(['gift', key]);
+    }
+  });
+
+  test('cause no copy after the second event if an assign returns only new or frozen objects', async () => {
+    const [seen, plan] = [new Set<unknown>(), Object.freeze({ name: 'free' })];
+    const update = assign(({ context }) => {
+      seen.add(context.items);
+      return { ...context, plan, stats: { count: 1 } };
+    });
+    const actions = [
+      enqueueActions(({ enqueue }) => void [update, update].map((each) => enqueue(each as never))),
+    ];
+    const ask = await served({ context: { items: ['gift'] }, on: { go: { actions } } });
+    for (let n = 0; n < 6; n += 1) await ask('ann', 'go');
+    expect(seen.size).toBe(3);
+  });
+
+  test.for([() => ({}), () => new Map(), () => new Set()])(
+    'are replaced within the transition if they are empty: %s',
+    async (empty) => {
+      const shared = empty();
+      const isShared = reply(({ context }: { context: { own: unknown } }) => [
+        context.own === shared,
+        context.own,
+      ]);
+      const ask = await served({
+        on: { go: { actions: [assign({ own: () => shared }), isShared] } },
+      });
+      expect(await ask('ann', 'go')).toEqual([false, empty()]);
+    },
+  );
 });
 
 test('the rules hold behind a wrapper that calls the original machine, and in a frozen machine', async () => {

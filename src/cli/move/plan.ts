@@ -1,5 +1,7 @@
 /** Finds out how far a move has got, and refuses one that would lose or mix data. */
+
 import type { StoreSession } from '../../durable/store/entity-store.ts';
+import { type EnvironmentKey, environmentSql } from '../../durable/store/environment.ts';
 import { preview } from '../../errors.ts';
 import type { Database } from './database.ts';
 import type { Side } from './leases.ts';
@@ -129,9 +131,12 @@ export async function vacancyCheck({ target: { database, label }, subject }: Rou
   };
 }
 
-export async function environmentIn({ database }: End, cluster: string): Promise<string | null> {
-  const text = `select body from chartmesh_history
-    where cluster = $1 and kind = '/' and key = 'environment'`;
+export async function environmentIn(
+  { database }: End,
+  cluster: string,
+  key: EnvironmentKey = 'environment',
+): Promise<string | null> {
+  const text = `select body from ${environmentSql('$1', '', key).row}`;
   const [row] = await database.read(() => database.query(text, cluster));
   return row?.body instanceof Uint8Array ? Buffer.from(row.body).toString() : null;
 }

@@ -29,7 +29,7 @@ export const adopt: StoreCommand = {
     const nodes = environment ? 'Its nodes' : 'Any node';
     await confirm(call, [
       `${label} will belong to ${owner}.`,
-      `${nodes} will then run the due delays, waiting messages and unfinished steps in it.`,
+      `${nodes} will then run the due delays, waiting messages and unfinished steps in it, even without a secret.`,
     ]);
     const options = { mustExist: true, environment, adopts: true };
     await (await store.open(cluster, systemClock, options)).close();

@@ -226,6 +226,13 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
     expect([await pay(from.store, 7), await pay(to.store, 2)]).toEqual([12, 3]);
   });
 
+  test('the target refuses nodes without a secret if the source does', async () => {
+    const { from, to } = await pair();
+    await (await from.store.open('default', systemClock, { isAuthenticated: true })).close();
+    expect(await move(from, to)).toMatchObject({ code: 0 });
+    await expect(pay(to.store, 1)).rejects.toThrow('this node has neither');
+  });
+
   test('a database role that cannot read the sequence of the inbox is refused before the move begins', async () => {
     const { from, to } = await pair();
     const schema = `"Move${schemas - 1}"`;

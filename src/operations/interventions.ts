@@ -42,7 +42,9 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
 }
 
 /** What a retry does with an output that a halt has kept. */
-export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
+export function keptOutputText({ id, attempt, isOutdated, isLost }: KeptOutputView): string {
+  if (isLost)
+    return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, but its output could not be kept. Resolve the step, or retry and discard the output, which repeats the call.`;
   const use = isOutdated
     ? 'but under another version, so a retry must choose whether to use or to discard its output.'
     : 'and its output is kept. A retry uses it without a second call, unless you choose to discard it.';
@@ -50,11 +52,13 @@ export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): str
 }
 
 /** The two ways to retry with kept outputs. `command` precedes the flag. */
-export function outputChoiceLines(command: string): readonly string[] {
-  return [
-    `if you have fixed the machine, to reuse the output: ${command} --outputs use`,
-    `if you have fixed what the step returns, to call it again: ${command} --outputs discard`,
-  ];
+export function outputChoiceLines(
+  command: string,
+  outputs: readonly KeptOutputView[] = [],
+): readonly string[] {
+  const use = `if you have fixed the machine, to reuse the output: ${command} --outputs use`;
+  const discard = `if you have fixed what the step returns, to call it again: ${command} --outputs discard`;
+  return outputs.some(({ isLost }) => isLost) ? [discard] : [use, discard];
 }
 
 /**

@@ -118,5 +118,5 @@ export async function keptOutputLines(
     return ['each step with a kept output will be called again, unless it has atMostOnce'];
   const { keptOutputs = [] } = (await viewOf({ ...call, target })) ?? {};
   const lines = keptOutputs.map((kept) => `${target}: ${keptOutputText(kept)}`);
-  return lines.length > 0 ? [...lines, ...outputChoiceLines('add')] : [];
+  return lines.length > 0 ? [...lines, ...outputChoiceLines('add', keptOutputs)] : [];
 }

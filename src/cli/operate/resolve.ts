@@ -114,7 +114,7 @@ async function planOf(
   const shownKey = call.flags['idempotency-key'] ?? only?.key;
   const lines = shownKey ? [plan, `idempotency key: ${shownKey}`] : [plan];
   const kept = view.keptOutputs?.find((each) => each.key === only?.key);
-  if (kept)
+  if (kept && !kept.isLost)
     lines.push(`The call has succeeded. This replaces its kept output ${oneLine(kept.output)}.`);
   const idempotencyKey = shownKey ?? only?.idempotencyKey;
   if (!only?.entity) return { lines, idempotencyKey };

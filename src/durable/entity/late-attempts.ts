@@ -6,7 +6,9 @@ import { OutputDiscardedError } from '../../errors/outputs.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { STEPS } from '../../limits/steps.ts';
 import type { DetachedAttempt, OpenAttempt } from '../executor/logic/halt-watch.ts';
-import type { KeptOutput, StepCall } from '../record/kept-outputs.ts';
+import { NOTHING_FOREIGN } from '../record/envelope.ts';
+import { isLost, type KeptOutput, lostOutput, type StepCall } from '../record/kept-outputs.ts';
+import { RecordCodec } from '../record/record-codec.ts';
 import type { EntityParts } from './state/entity-parts.ts';
 
 export class LateAttempts {
@@ -26,7 +28,7 @@ export class LateAttempts {
       attempt.detach((call, output) => {
         this.#running.delete(attempt);
         if (output === 'unstorable')
-          this.#discard(call, 'a halted entity can keep only plain data of up to 1 MiB');
+          this.#lose(call, 'a halted entity can keep only plain data of up to 1 MiB');
         else if (output !== 'none') this.#keep(call, output);
         parts.wake();
       }),
@@ -51,16 +53,24 @@ export class LateAttempts {
     this.abort(cause);
     for (const attempt of this.#attempts) attempt.close();
     if (cause === 'cancelled') return;
-    for (const call of this.unstored) this.#discard(call, 'its node could not store it in time');
+    for (const call of this.unstored)
+      if (!isLost(call)) this.#discard(call, 'its node could not store it in time');
   }
 
   #keep(call: StepCall, output: Uint8Array): void {
     const { host, assignment } = this.#parts;
     if (this.#bytes + output.length > STEPS.maxKeptOutputBytes)
-      return this.#discard(call, 'a halted entity can keep at most 4 MiB of outputs');
+      return this.#lose(call, 'a halted entity can keep at most 4 MiB of outputs');
     this.#bytes += output.length;
     const kept = { ...call, version: assignment.kind.version, at: host.clock.wallNow(), output };
     this.unstored = [...this.unstored, kept];
+  }
+
+  /** Keeps a marker instead of the output, so that a plain `retry` does not repeat the call. */
+  #lose(call: StepCall, cause: string): void {
+    const nothing = new RecordCodec(NOTHING_FOREIGN).write(undefined);
+    this.unstored = [...this.unstored, lostOutput(call, this.#parts.host.clock.wallNow(), nothing)];
+    this.#discard(call, cause);
   }
 
   #discard(call: StepCall, cause: string): void {

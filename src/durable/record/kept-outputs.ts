@@ -22,6 +22,30 @@ export interface KeptOutput extends StepCall {
   readonly output: Uint8Array;
 }
 
+/**
+ * The `version` of a marker, which stands for an output that could not be kept. No machine has this
+ * version, so a marker is never passed to a step, and a plain `retry` is refused. Its `name` is empty,
+ * so that it matches no step of a node that does not know markers.
+ */
+const LOST = -1;
+
+/** The marker for a call that has succeeded. `nothing` is the encoding of `undefined`. */
+export function lostOutput(call: StepCall, at: number, nothing: Uint8Array): KeptOutput {
+  return { ...call, name: '', version: LOST, at, output: nothing };
+}
+
+export function isLost({ version }: Pick<KeptOutput, 'version'>): boolean {
+  return version === LOST;
+}
+
+/** The outputs without the markers. Undefined if none is left. */
+export function usableOutputs(
+  outputs: readonly KeptOutput[] = [],
+): readonly KeptOutput[] | undefined {
+  const usable = outputs.filter((kept) => !isLost(kept));
+  return usable.length > 0 ? usable : undefined;
+}
+
 export function isSameCall(one: StepCall, other: StepCall): boolean {
   return (
     one.key === other.key &&

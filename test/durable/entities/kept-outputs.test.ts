@@ -219,12 +219,36 @@ test.for([
   ['is too large', 'x'.repeat(1_100_000)],
   ['is not plain data', { close() {} }],
 ])(
-  'an output that %s is not stored at a halt: that is reported, and `retry` calls the step again',
+  'an output that %s is not stored at a halt: that is reported, and only `outputs: "discard"` calls the step again',
   async ([, output]) => {
     const { site, command, calls } = await halted({}, output);
     expect(site.troubles).toEqual([expect.stringContaining('only plain data of up to 1 MiB')]);
-    await command('retry');
-    expect(calls).toHaveLength(2);
+    await site.crash();
+    for (const options of [{}, { outputs: 'use' }]) {
+      expect(await command('retry', options).catch((error) => error)).toMatchObject({
+        reason: 'unexpected',
+        cause: { message: expect.stringMatching(/could not be kept.*`resolve`.*'discard'/) },
+      });
+    }
+    expect(calls).toHaveLength(1);
+    await command('retry', { outputs: 'discard' });
+    expect([calls.length, site.troubles.length]).toEqual([2, 1]);
+  },
+);
+
+test.for([false, true])(
+  '`resolve` ends a step whose output could not be kept, without another call (atMostOnce: %s)',
+  async (atMostOnce) => {
+    const { site, command, state, calls, next } = await halted({ atMostOnce }, { close() {} });
+    expect(await site.sim.settle(check(next, { store: site.sim.store }))).toMatchObject({
+      ok: true,
+    });
+    await command('resolve', 'charge', { output: 'r-1' });
+    expect(await state()).toMatchObject({
+      value: { charge: 'called' },
+      context: { charge: 'r-1' },
+    });
+    expect([calls.length, site.troubles.length]).toEqual([1, 1]);
   },
 );
 
@@ -286,13 +310,18 @@ test('a stopping node waits for an attempt that is still running in a halted ent
   expect((await state()).context.b).toBe('late');
 });
 
-test('a halted entity stores at most 4 MiB of outputs, and `retry` calls the steps beyond that again', async () => {
+test('a halted entity stores at most 4 MiB of outputs, and a step beyond that needs `resolve` before a `retry`', async () => {
   const { site, answer, command, calls } = await shop([...'abcdef']);
   await answer('a', new Error('401'));
   for (const name of 'bcdef') await answer(name, 'x'.repeat(1_000_000));
   expect(site.troubles).toEqual([expect.stringMatching(/"f".*at most 4 MiB/)]);
+  const refusal = await command('retry').catch((error) => error);
+  expect(refusal).toMatchObject({
+    cause: { message: expect.stringContaining('the step "f" has succeeded') },
+  });
+  await command('resolve', 'f', { output: 6 });
   await command('retry');
-  expect(calls.slice(6)).toEqual(['a 70', 'f 70']);
+  expect(calls.slice(6)).toEqual(['a 70']);
 });
 
 test('`retry` of a sequence whose `each` selector has thrown does not repeat the preceding step', async () => {

@@ -15,7 +15,12 @@ import {
 import type { RecordForm } from '../../executor/record-form.ts';
 import { rulesOf } from '../../machine/step.ts';
 import type { Envelope } from '../../record/envelope.ts';
-import { isSameCall, type KeptOutput, type OutputChoice } from '../../record/kept-outputs.ts';
+import {
+  isLost,
+  isSameCall,
+  type KeptOutput,
+  type OutputChoice,
+} from '../../record/kept-outputs.ts';
 
 interface ChosenOutputs {
   readonly offered: readonly OfferedOutput[];
@@ -28,15 +33,21 @@ interface ChosenOutputs {
 
 /**
  * Why the entity must not resume until the operator has chosen what happens to these outputs. Null
- * if all are from the current version of the machine, which is then given them.
+ * if all were kept, and are from the current version of the machine, which is then given them.
  */
 export function versionRefusal(
   outputs: readonly KeptOutput[] | undefined,
   { version }: Pick<ReconciledKind, 'version'>,
 ): string | null {
+  const lost = outputs?.filter(isLost).map(({ path }) => path) ?? [];
+  if (lost.length > 0) return lostRefusal(namedSteps(lost));
   const paths = outputs?.flatMap((kept) => (kept.version === version ? [] : kept.path)) ?? [];
   if (paths.length === 0) return null;
   return `the kept output of ${namedSteps(paths)} is from another version of the machine: retry with outputs: 'use' (--outputs use) to pass it on, or with outputs: 'discard' to repeat the call`;
+}
+
+function lostRefusal(steps: string): string {
+  return `the call of ${steps} has succeeded, but its output could not be kept: pass an output to \`resolve\`, or retry with outputs: 'discard' (--outputs discard) to repeat the call`;
 }
 
 /** The error for a `retry` or a `repair` after which the entity has halted again with `outputs`. */
@@ -73,8 +84,13 @@ export function chosenOutputs(
     const subject = namedSteps([kept.path]);
     if (choice === 'discard') {
       if (candidates.some(({ logic }) => rulesOf(logic)?.atMostOnce))
-        refusal = `${subject} has atMostOnce and has succeeded, so it is not called again: use its output, or pass a corrected one to \`resolve\``;
+        refusal = `${subject} has atMostOnce and has succeeded, so it is not called again: ${isLost(kept) ? 'pass an output' : 'use its output, or pass a corrected one'} to \`resolve\``;
       offered.push({ kept, obstacle: 'discarded' });
+      continue;
+    }
+    if (isLost(kept)) {
+      if (candidates.length > 0) refusal = lostRefusal(subject);
+      offered.push({ kept, obstacle: 'version' });
       continue;
     }
     // Parallel steps may compute the same idempotency key, so the step's name must match too.

@@ -3,7 +3,7 @@
  * steps of the restored machine, so that those steps need not be called again.
  */
 import { OutputDiscardedError } from '../../../errors/outputs.ts';
-import { isSameCall, type KeptOutput, type StepCall } from '../../record/kept-outputs.ts';
+import { isLost, isSameCall, type KeptOutput, type StepCall } from '../../record/kept-outputs.ts';
 
 const CAUSES = {
   version: 'it is from another version of the machine',
@@ -40,7 +40,9 @@ export class OutputReplay {
    * supplied. The kept output is then no longer offered.
    */
   ended(call: StepCall): void {
-    this.#offered = this.#offered.filter(({ kept }) => !isSameCall(kept, call));
+    const isOfCall = (kept: KeptOutput) =>
+      isSameCall(kept, isLost(kept) ? { ...call, name: kept.name } : call);
+    this.#offered = this.#offered.filter(({ kept }) => !isOfCall(kept));
   }
 
   /**
@@ -61,9 +63,10 @@ export class OutputReplay {
    * without using it.
    */
   stored(): readonly Error[] {
-    return this.#discarded.map(
-      ({ kept, obstacle }) => new OutputDiscardedError(kept, CAUSES[obstacle ?? 'unwanted']),
-    );
+    // The loss of an output was reported when its marker was kept.
+    return this.#discarded
+      .filter(({ kept }) => !isLost(kept))
+      .map(({ kept, obstacle }) => new OutputDiscardedError(kept, CAUSES[obstacle ?? 'unwanted']));
   }
 }
 

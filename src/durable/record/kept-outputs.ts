@@ -24,8 +24,8 @@ export interface KeptOutput extends StepCall {
 
 /**
  * The `version` of a marker, which stands for an output that could not be kept. No machine has this
- * version, so a marker is never passed to a step, and a plain `retry` is refused. Its `name` is empty,
- * so that it matches no step of a node that does not know markers.
+ * version, so a marker is never passed to a step, and a plain `retry` is refused. Its `name` is
+ * empty, so that it matches no step on a node that does not know markers.
  */
 const LOST = -1;
 

@@ -216,10 +216,12 @@ test('fields that an attempt has added to the items of its input survive a migra
   });
 });
 
-test('items that an attempt has removed from its input are not restored by a migration, and `check` names the unmigrated list', async () => {
-  const taking = changingInput((refund) => Object.assign(refund, { lines: refund.lines.slice(1) }));
-  expect(await deploy([linesInCents], taking)).toEqual({
-    inputs: [{ amount: 7, lines: [{ price: 4 }] }],
+test('a list that an attempt has extended in its input is not replaced by a migration, and `check` names the unmigrated list', async () => {
+  const adding = changingInput((refund) =>
+    Object.assign(refund, { lines: [...refund.lines, { price: 9 }] }),
+  );
+  expect(await deploy([linesInCents], adding)).toEqual({
+    inputs: [{ amount: 7, lines: [...lines, { price: 9 }] }],
     notes: [
       '1 will run `pay` with an unmigrated `input.lines`, which already differed from the context before the migration: convert it in `inputs`',
     ],

@@ -63,8 +63,8 @@ export class Connection {
 
   /**
    * Starts a transaction, or fails as busy while the application has an unfinished write on this
-   * connection, such as an iterator over `update ... returning`. `begin` alone would take that write
-   * into the transaction, so that a rollback would undo it, but SQLite refuses a savepoint then.
+   * connection, such as an iterator over `update ... returning`. `begin` alone would include that
+   * write, so that a rollback would undo it, but SQLite refuses a savepoint then.
    */
   begin(statement: Begin): void {
     this.exec(this.isShared ? `savepoint chartmesh; release chartmesh; ${statement}` : statement);

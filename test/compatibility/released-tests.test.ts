@@ -46,6 +46,11 @@ const CHANGED_INTERNALS: Lists = {
 
 /** Tests that expect something that the changelog lists as removed or corrected. */
 const EXEMPTIONS: Lists = {
+  'a plain retry does not repeat a step whose output was not kept': [
+    'durable/entities/kept-outputs.test.ts > an output that is too large is not stored at a halt',
+    'durable/entities/kept-outputs.test.ts > an output that is not plain data is not stored at a halt',
+    'durable/entities/kept-outputs.test.ts > a halted entity stores at most 4 MiB of outputs',
+  ],
   'a stop waits for queued messages': [
     'actors/last-words.test.ts > the queue for a node on a slow link delays a stop only up to the timeout',
     'api/orderly-stop.test.ts > while a node stops gracefully idle actors add no time to the stop',

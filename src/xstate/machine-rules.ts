@@ -10,12 +10,13 @@ import { transitionOf } from './eventless.ts';
 import { ownInitialSnapshot } from './initial-context.ts';
 import { replaceInspector } from './inspection.ts';
 import { coreOf, isMachine } from './machines.ts';
+import { hasRegions, sortRegions } from './region-order.ts';
 import { StrictParts } from './strict-parts.ts';
 import type { System } from './systems.ts';
 
 const strictParts = new WeakMap<AnyStateMachine, StrictParts>();
 const wrappers = new WeakMap<AnyActorLogic, AnyActorLogic>();
-const roots = new WeakMap<AnyActorLogic, AnyActorLogic>();
+const restorables = new WeakMap<AnyActorLogic, AnyActorLogic>();
 
 /**
  * Applies the rules to a machine or a reducer, but not to its children. `name` is for errors.
@@ -44,20 +45,42 @@ function rulesOf(logic: AnyActorLogic, name?: string): Partial<AnyActorLogic> {
   };
 }
 
+/** Like `withRules`, for a machine that can be stored or moved. It also orders the regions. */
+export function withRestoreRules<TLogic extends AnyActorLogic>(
+  logic: TLogic,
+  name?: string,
+): TLogic {
+  return restorables.getOrInsertComputed(logic, () => {
+    const ruled = withRules(logic, name);
+    if (!isMachine(logic) || !hasRegions(logic)) return ruled;
+    return extended(ruled, {
+      transition: (before, event, scope) => {
+        sortRegions(before);
+        return ruled.transition(before, event, scope);
+      },
+    });
+  }) as TLogic;
+}
+
 /**
  * Applies the rules to the machine of a root actor, and to each machine below it. Other logic is
  * returned as it is.
  *
  * @throws InvalidArgumentError for a mistake in the machine's definition
  */
-export function rootWithRules<TLogic extends AnyActorLogic>(logic: TLogic): TLogic {
-  if (!isMachine(logic)) return logic;
-  if (!roots.has(logic)) roots.set(logic, wrappingChildren(withRules(logic), giveRules));
-  return roots.get(logic) as TLogic;
-}
+export const rootWithRules = forRoots(withRules);
+export const rootWithRestoreRules = forRoots(withRestoreRules);
 
-function giveRules(child: AnyActorRef, logic: AnyActorLogic): void {
-  if (isMachine(logic)) replaceLogic(child, withRules(logic));
+function forRoots(apply: (machine: AnyStateMachine) => AnyStateMachine) {
+  const roots = new WeakMap<AnyActorLogic, AnyActorLogic>();
+  const giveRules = (child: AnyActorRef, logic: AnyActorLogic) => {
+    if (isMachine(logic)) replaceLogic(child, apply(logic));
+  };
+  return <TLogic extends AnyActorLogic>(logic: TLogic): TLogic => {
+    if (!isMachine(logic)) return logic;
+    if (!roots.has(logic)) roots.set(logic, wrappingChildren(apply(logic), giveRules));
+    return roots.get(logic) as TLogic;
+  };
 }
 
 /** Returns the logic for a root actor. `adopt` gets each descendant before its logic first runs. */

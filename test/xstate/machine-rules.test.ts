@@ -11,6 +11,7 @@ import {
   forwardTo,
   not,
   raise,
+  sendTo,
 } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { reply, withDeferred } from '../../src/machine.ts';
@@ -349,4 +350,58 @@ describe.each([
 test('a guard under a key that XState ignores is refused at the definition', () => {
   const machine = machineOf({ on: { go: { guards: () => false } } });
   expect(() => defineKind({ name: 'doors', machine })).toThrow('rename it to `guard`');
+});
+
+describe('two parallel regions', () => {
+  const region = (name: string) => {
+    const actions = assign({ notes: ({ context }) => [...context.notes, name] });
+    const guard = ({ event }: { event: AnyEventObject }) => event.type === 'total';
+    const due = { always: { guard, target: 'done', actions }, on: { note: { actions } } };
+    return { initial: 'due', on: { [name]: '.due' }, states: { due, done: {} } };
+  };
+  const notes = reply(({ context }: { context: { notes: string[] } }) => context.notes.join());
+  const priced = (...names: string[]) =>
+    machineOf({
+      context: { notes: [] },
+      type: 'parallel',
+      on: { total: { actions: assign({}) }, read: { actions: notes } },
+      states: Object.fromEntries(names.map((name) => [name, region(name)])),
+    });
+
+  test.each([
+    ['an entity', 'coupon,tax', entity],
+    ['a room', 'coupon,tax', room],
+    ['a keyed actor with handOver', 'coupon,tax', keyed(true)],
+    ['a singleton with handOver', 'coupon,tax', singleton(true)],
+    ['a spawned actor, as in XState,', 'tax,coupon', spawned],
+  ])('in %s run as %s after the first has changed its state', async (_, order, host) => {
+    const sim = await simulation();
+    const coupon = { ...region('coupon'), initial: 'done' };
+    const { config } = priced('coupon', 'tax');
+    const child = machineOf({ ...config, states: { ...config.states, coupon } });
+    const actions = ['coupon', 'total', 'read'].map((type) =>
+      sendTo('child', ({ event }) => ({ ...event, type })),
+    );
+    const machine = machineOf(
+      { invoke: { id: 'child', src: 'child' }, on: { go: { actions } } },
+      { actors: { child } },
+    );
+    const ask = await sim.settle(host(sim.node('n1'), machine));
+    expect(await sim.settle(ask('a', { type: 'go' }))).toBe(order);
+  });
+
+  test.each([
+    ['an entity', entity],
+    ['a room', room],
+  ])('in %s get an event in their new order after a deploy has swapped them', async (_, host) => {
+    const sim = await simulation(2);
+    const old = await sim.settle(host(sim.node('n1'), priced('coupon', 'tax')));
+    await sim.settle(old('o', { type: 'note' }));
+    await sim.advance(1_000);
+    const next = await sim.settle(host(sim.node('n2'), priced('tax', 'coupon')));
+    await sim.advance(5_000);
+    await sim.settle(sim.node('n1').cluster.stop());
+    await sim.settle(next('o', { type: 'note' }));
+    expect(await sim.settle(next('o', { type: 'read' }))).toBe('coupon,tax,tax,coupon');
+  });
 });

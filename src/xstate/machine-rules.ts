@@ -108,6 +108,6 @@ export function wrappingChildren(
 }
 
 /** Defines the methods instead of assigning them, because the logic may be frozen. */
-function extended<T extends AnyActorLogic>(logic: T, methods: Partial<AnyActorLogic>): T {
+export function extended<T extends AnyActorLogic>(logic: T, methods: Partial<AnyActorLogic>): T {
   return Object.create(logic, Object.getOwnPropertyDescriptors(methods));
 }

@@ -104,3 +104,12 @@ export function targetOf(action: object, args: Args<unknown, unknown>): unknown 
   const to: Answering = Reflect.get(action, TO) ?? askerOf;
   return to(args);
 }
+
+/** Computes a `reply` now, and returns a function that sends it. Null for any other action. */
+export function replyOf(action: object, args: Args<unknown, unknown>): (() => void) | null {
+  const answer = answerOf(action);
+  const target = answer && targetOf(action, args);
+  if (!answer || !(target instanceof ActorRefBase) || !isTarget(target)) return null;
+  const value = answer(args);
+  return () => sendTo(target, value);
+}

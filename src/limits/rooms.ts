@@ -37,6 +37,8 @@ export const ROOMS = {
    * whole context, so these checks add little.
    */
   updatesPerSizeCheck: 32,
+  /** The most event types that are remembered for a failed trial. A type may contain an id. */
+  maxFaultyTypes: 1_000,
   /** A delay whose transition has thrown fires again after this time. */
   retryDelayMs: 10_000,
   /**

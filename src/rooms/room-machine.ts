@@ -1,6 +1,12 @@
 /** The running machine of a room on one node, with the asks that wait for its replies. */
 
-import type { AnyActor, AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type {
+  AnyActor,
+  AnyActorRef,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EventObject,
+} from 'xstate';
 import type { ActorNode } from '../actors/actor-node.ts';
 import type { ActorHost, EndReason } from '../actors/association/actor-table.ts';
 import type { ReplyTo } from '../actors/association/reply-to.ts';
@@ -84,6 +90,8 @@ export class RoomMachine implements Guard, ActorHost {
    * otherwise null.
    */
   #known: AnyActorRef[] | null = [];
+  /** Whether the current transition has handled one of the first few events of a type. */
+  #isEarly = false;
   #nextSizeCheck: number = ROOMS.firstSizeCheck;
   #plannedCheck: 'size' | 'move' | null = null;
 
@@ -250,6 +258,7 @@ export class RoomMachine implements Guard, ActorHost {
     if (type === PRESENCE_EVENT || this.#refusedDelays.isDeparture(type))
       this.#isPresence = tracksPresence(this.#owner.host.machine);
     const isEarly = this.#owner.host.checks.isEarly(type);
+    this.#isEarly ||= isEarly;
     if (isEarly) this.#known ??= [...pathsBelow(this.#actor)].map(([each]) => each);
     if (isEarly || this.#events >= this.#nextSizeCheck) this.#planCheck(isEarly);
   }
@@ -265,6 +274,7 @@ export class RoomMachine implements Guard, ActorHost {
   active(type: string): void {
     this.#lastType = type;
     this.#transitions += 1;
+    this.#isEarly = false;
     if (this.#asking === null) this.#owner.used();
     const kept = this.#kept;
     if (!kept?.size || this.#isReviewPlanned) return;
@@ -273,6 +283,21 @@ export class RoomMachine implements Guard, ActorHost {
       this.#isReviewPlanned = false;
       this.#review(kept);
     });
+  }
+
+  /** Only an ask is refused, because nobody would repeat any other event. */
+  accepts(actor: AnyActorRef, type: string, after: AnyMachineSnapshot): boolean {
+    const { key, carrier, host } = this.#owner;
+    if (!this.#asking || !host.checks.needsTrial(type, this.#isEarly)) return true;
+    // A finished child is usually dropped at once, and its parent must learn of its end.
+    if (isInternalEvent(type) || (actor !== this.#actor && after.status !== 'active')) return true;
+    const fault = host.checks.newFault(type, actor.getSnapshot().context, after.context);
+    if (!fault) return true;
+    this.#asking.refusal ??= failure('not_storable', fault, this.#transitions === 1 ? 'no' : 'yes');
+    const problem = `has refused ${preview(type)}, after which a move would lose it`;
+    carrier.warn(key, 'CHARTMESH_CANNOT_MOVE', problem, fault);
+    this.#rollBack();
+    return false;
   }
 
   refuses(actor: AnyActorRef, event: EventObject, error: unknown): boolean {
@@ -292,12 +317,16 @@ export class RoomMachine implements Guard, ActorHost {
       if (verdict.problem) this.#warn(`${verdict.problem}, because it threw`, type, error);
       if (verdict.isRetried) this.#noteFailingDelay(error, describeSite(type, error));
     }
+    this.#rollBack();
+    return true;
+  }
+
+  #rollBack(): void {
     this.#isPresence = false;
     resetSystemIds(
-      actor.system,
+      this.#actor.system,
       [...pathsBelow(this.#actor)].map(([each]) => each),
     );
-    return true;
   }
 
   awaitAction(promise: Promise<unknown>): void {

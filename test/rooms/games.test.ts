@@ -5,9 +5,10 @@
 import { describe, expect, test } from 'vitest';
 import { assign, createMachine, raise, sendTo } from 'xstate';
 import { created, keep, zeros } from './games.fixtures.ts';
-import { fail, follow } from './site.ts';
+import { add, fail, follow } from './site.ts';
 
 class Deck {}
+const later = (type: string) => raise({ type }, { delay: 100 });
 const REMATCH = { ifExists: 'replaceFinished' } as const;
 
 describe('the early check whether a room’s state could move to another node', () => {
@@ -21,6 +22,43 @@ describe('the early check whether a room’s state could move to another node', 
     ['an instance', deal, 'context.kept is an instance of Deck'],
     ['a function', keep(() => fail), 'context.kept is a function'],
     ['a cycle', keep(cycle), 'context.kept.next is a circular reference'],
+    ['an instance in a final state', { ...deal, target: 'sold' }, 'context.kept is an instance'],
+  ] as const)('refuses each ask that keeps %s, so the room survives', async ([, go, cause]) => {
+    const actions = [...add, go.actions, later('add')];
+    const { sim, lots, ask, deploy } = await created({ on: { go: { ...go, actions } } });
+    for (const _ of zeros(15)) expect(await ask('go')).toBe('not_storable, no');
+    await expect(sim.settle(lots.get('vase').ask({ type: 'go' }))).rejects.toThrow(cause);
+    await deploy();
+    expect(await ask('add')).toBe(1);
+  });
+
+  test('refuses such an ask after ten of its type that have thrown', async () => {
+    const guard = ({ event }: { event: { isFine?: true } }) => event.isFine ?? fail('malformed');
+    const { ask } = await created({ on: { go: { guard, ...deal } } });
+    for (const _ of zeros(10)) await ask('go');
+    expect(await ask('go', { isFine: true })).toBe('not_storable, no');
+  });
+
+  test('undoes only the transition of a child that keeps an instance', async () => {
+    const child = createMachine({ context: {}, on: { deal } });
+    const go = { actions: [...add, sendTo('child', { type: 'deal' })] };
+    const invoke = { id: 'child', src: 'child' };
+    const { ask, deploy } = await created({ invoke, on: { go } }, { child });
+    expect(await ask('go')).toBe('not_storable, yes');
+    await deploy();
+    expect(await ask('add')).toBe(2);
+  });
+
+  test('accepts asks in a room that already contains an instance', async () => {
+    const { ask, warned } = await created({ on: { deal }, entry: later('deal') });
+    await warned();
+    expect(await ask('add')).toBe(1);
+  });
+
+  test.for([
+    ['an instance', deal, 'context.kept is an instance of Deck'],
+    ['a function', keep(() => fail), 'context.kept is a function'],
+    ['a cycle', keep(cycle), 'context.kept.next is a circular reference'],
     [
       'inline logic',
       { actions: assign({ kept: ({ spawn }) => spawn(createMachine({})) }) },
@@ -28,10 +66,9 @@ describe('the early check whether a room’s state could move to another node', 
     ],
     ['a final state', { ...deal, target: 'sold' }, 'context.kept is an instance of Deck'],
   ] as const)(
-    'warns with the cause, but still accepts the event, in the case of %s',
+    'warns with the cause, but still accepts a delayed event, in the case of %s',
     async ([, go, cause]) => {
-      const { ask, warned } = await created({ on: { go } });
-      expect(await ask('go')).toBeUndefined();
+      const { warned } = await created({ on: { go }, entry: later('go') });
       const warnings = await warned();
       expect(warnings).toEqual([expect.stringMatching(/CANNOT_MOVE.*lots.vase.*its next move/)]);
       expect(warnings[0]).toContain(cause);
@@ -72,8 +109,11 @@ test.for([
 ] as const)(
   '`list` omits only the context field that contains %s, and warns once',
   async ([, value]) => {
-    const { ask, sim, lots, keys, warned } = await created({ on: { go: keep(value) } });
-    await ask('go');
+    const { sim, lots, keys, warned } = await created({
+      on: { go: keep(value) },
+      entry: later('go'),
+    });
+    await warned();
     expect((await sim.settle(lots.list())).map(({ context }) => context)).toEqual([{ n: 0 }]);
     await warned();
     await keys();

@@ -95,7 +95,8 @@ test.each([
     { shared },
   );
   const ann = await page('ann');
-  await tick(2);
+  // The first ten events of a type would be refused.
+  await tick(10);
   extra = bad;
   await tick();
   expect([ann.getSnapshot().stale, errors[0]]).toEqual([
@@ -105,7 +106,7 @@ test.each([
   extra = null;
   await tick();
   await sim.advance(8_000);
-  expect(ann.getSnapshot()).toMatchObject({ stale: false, context: { ticks: 4 } });
+  expect(ann.getSnapshot()).toMatchObject({ stale: false, context: { ticks: 12 } });
 });
 
 test('a subscriber whose patch cannot be applied gets the whole state, without a further change', async () => {
@@ -141,6 +142,7 @@ test.each<[string, (replyTo: unknown) => unknown]>([
 ])('an ask waits for the reply of a room that keeps its `replyTo` %s', async (_, wrap) => {
   let replyTo: ReplyTo | undefined;
   const keep = assign(({ event }) => {
+    if (!event.isLast) return { kept: null };
     replyTo = event.replyTo;
     return { kept: wrap(replyTo) };
   });
@@ -148,7 +150,9 @@ test.each<[string, (replyTo: unknown) => unknown]>([
     createMachine({ on: { tick: { actions: keep } } } as object),
     {},
   );
-  const asked = hall().ask({ type: 'tick' });
+  // The first ten events of a type would be refused for a value that cannot move.
+  for (const _tick of seats(10)) await settle(hall().ask({ type: 'tick' }));
+  const asked = hall().ask({ type: 'tick', isLast: true });
   await sim.advance(500);
   replyTo?.send('at last');
   expect(await settle(asked)).toBe('at last');

@@ -1,6 +1,6 @@
 /** What sets rooms apart from entities: losses, expiry, limits, and their own messages. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { assign, enqueueActions, forwardTo, fromTransition, sendTo } from 'xstate';
+import { assign, enqueueActions, forwardTo, fromTransition, sendTo, raise } from 'xstate';
 import { ActorsOwner } from '../../src/actors/actor-owners.ts';
 import { entity, startEntity } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
@@ -62,7 +62,11 @@ describe('the subscriber of a lost room gets `not_found`', () => {
 });
 
 test('if a room’s context comes to hold a function, `snapshot` and subscribers fail, and a move reports the room as lost', async () => {
-  const on = { spoil: { actions: assign({ socket: () => fail }) } };
+  // The ask itself would be refused, so a delayed event adds the function.
+  const on = {
+    spoil: { actions: raise({ type: 'connect' }, { delay: 0 }) },
+    connect: { actions: assign({ socket: () => fail }) },
+  };
   const { seen, ask, context, keys, deploy, warnings } = await followed({
     machine: counter({ on }),
   });

@@ -13,7 +13,7 @@ test('the test shown in the recipe passes: players who join concurrently fill th
   expect(program.stdout).toContain('pass 1');
 });
 
-test('the test shown in the recipe fails with CHARTMESH_CANNOT_MOVE if the context of a room contains a function', async () => {
+test('the test shown in the recipe fails as `not_storable` if the context of a room contains a function', async () => {
   const broken = replaced(
     tables,
     '          seats: seats.length',
@@ -21,5 +21,5 @@ test('the test shown in the recipe fails with CHARTMESH_CANNOT_MOVE if the conte
   );
   const program = runFiles({ 'tables.ts': broken, 'main.ts': main });
   expect(await program.exit()).toBe(1);
-  expect(program.stdout).toMatch(/CHARTMESH_CANNOT_MOVE.*context\.leave/);
+  expect(program.stdout).toMatch(/context\.leave is a function.*not_storable/s);
 });

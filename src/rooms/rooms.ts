@@ -15,6 +15,7 @@ import { preview } from '../errors.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { type MeshCluster, MeshTransport } from '../sharding/carriers/mesh.ts';
+import { checkActions } from '../xstate/definition-mistakes.ts';
 import { unnamedInvocations } from './arrival.ts';
 import { checkAskOptions, checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
@@ -81,6 +82,7 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const { actors, clock } = internals;
   const kind = checkedKind(given);
   const { name, machine } = kind;
+  if (machine && !actors.openLife?.isGuest) checkActions(machine, name);
   const followers = register(actors, name);
   // An ask that awaits a later reply must not block other rooms. Each caller bounds the number and
   // the duration of its own requests.

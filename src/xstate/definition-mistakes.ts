@@ -40,33 +40,66 @@ export interface Mistake {
   readonly isWarning?: boolean;
 }
 
-/** The mistakes of the logic and its child machines. */
-export function mistakesOf(
+/** The logic and its child machines, each with its name. */
+function namedMachinesOf(
   logic: AnyActorLogic,
   name: string,
   seen = new Set<AnyActorLogic>(),
-): readonly Mistake[] {
+): readonly (readonly [AnyStateMachine, string])[] {
   // Other checks refuse a child that is missing, or is from another release of XState.
   if (!logic || !isMachine(logic) || otherReleaseOf(logic) || seen.has(logic)) return [];
   seen.add(logic);
   // Skip getters, which may return a new machine on every read, so that the recursion ends.
   const children = childrenOf(logic).filter(({ isGetter }) => !isGetter);
   return [
-    ...invalidDelaysIn(coreOf(logic), name),
-    ...duplicateIdsIn(coreOf(logic), name),
-    ...finalInvokesIn(coreOf(logic), name),
-    ...ignoredGuardsIn(coreOf(logic), name),
-    ...asyncGuardsIn(coreOf(logic), name),
-    ...asyncActionsIn(coreOf(logic), name),
-    ...children.flatMap(({ step, read }) => mistakesOf(read(), name + step, seen)),
+    [coreOf(logic), name],
+    ...children.flatMap(({ step, read }) => namedMachinesOf(read(), name + step, seen)),
   ];
+}
+
+/** The mistakes of the logic and its child machines. */
+export function mistakesOf(logic: AnyActorLogic, name: string): readonly Mistake[] {
+  return namedMachinesOf(logic, name).flatMap((machine) => [
+    ...invalidDelaysIn(...machine),
+    ...duplicateIdsIn(...machine),
+    ...finalInvokesIn(...machine),
+    ...ignoredGuardsIn(...machine),
+    ...asyncGuardsIn(...machine),
+    ...asyncActionsIn(...machine),
+  ]);
 }
 
 /** @throws InvalidArgumentError if the logic or one of its child machines has a mistake */
 export function checkDefinition(logic: AnyActorLogic, name: string): void {
-  const texts = mistakesOf(logic, name)
-    .filter(({ isWarning }) => !isWarning)
-    .map(({ text, remedy }) => `the ${text}: ${remedy}`);
+  refuse(mistakesOf(logic, name).filter(({ isWarning }) => !isWarning));
+}
+
+/**
+ * The actions that a state names and its machine does not define, which XState would skip. They are
+ * no mistake until the machine is served, because `provide` may still add them.
+ */
+export function undefinedActionsOf(logic: AnyActorLogic, name: string): readonly Mistake[] {
+  return namedMachinesOf(logic, name).flatMap(([{ root, implementations }, machine]) => {
+    const uses = statesOf(root).flatMap(([, state]) => actionsOf(state));
+    const names = new Set(uses.flatMap((use) => (use ? (nameOf(use) ?? []) : [])));
+    return [...names]
+      .filter((action) => !implementations.actions[action])
+      .map((action) => ({
+        name: action,
+        text: `machine '${machine}' uses the action '${action}', which it does not define`,
+        remedy:
+          'correct the name, or add the action with setup() or provide(), if need be as () => {}',
+      }));
+  });
+}
+
+/** @throws InvalidArgumentError if the logic or one of its child machines lacks an action */
+export function checkActions(logic: AnyActorLogic, name: string): void {
+  refuse(undefinedActionsOf(logic, name));
+}
+
+function refuse(mistakes: readonly Mistake[]): void {
+  const texts = mistakes.map(({ text, remedy }) => `the ${text}: ${remedy}`);
   if (texts.length > 0) throw new InvalidArgumentError(texts.join('; '), 'machine');
 }
 

@@ -18,6 +18,8 @@ import { reply, withDeferred } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
 import { actorHandler, Client, meshTransport, message, Node } from '../../src/sharding/index.ts';
 import { createSimulation } from '../../src/testing/index.ts';
+import { cluster as clusterWithGuests } from '../api/guests.fixtures.ts';
+import { A } from '../api/virtual-nodes.ts';
 
 type Sim = ReturnType<typeof createSimulation>;
 type Ask = (key: string, event: AnyEventObject) => Promise<unknown>;
@@ -403,5 +405,32 @@ describe('two parallel regions', () => {
     await sim.settle(sim.node('n1').cluster.stop());
     await sim.settle(next('o', { type: 'note' }));
     expect(await sim.settle(next('o', { type: 'read' }))).toBe('coupon,tax,tax,coupon');
+  });
+});
+
+describe('an action that a state names and the machine does not define', () => {
+  const misspelt = machineOf({
+    on: { go: { actions: [{ type: 'chrage' }, reply(() => 'done')] } },
+  });
+  const hosts = Object.entries({ 'an entity': entity, 'a room': room, 'a behavior': spawned });
+
+  test.each(hosts)('is refused when %s is served, also in a child machine', async (_, host) => {
+    for (const [, placed] of PLACES) {
+      const served = host((await simulation()).node('n1'), placed(misspelt));
+      await expect(served).rejects.toThrow("uses the action 'chrage', which it does not define");
+    }
+  });
+
+  test('may be added to a kind with `provide`', async () => {
+    const sim = await simulation();
+    const kind = defineKind({ name: 'things', machine: misspelt, input: () => undefined });
+    const things = entities(sim.node('n1').cluster, kind.provide({ actions: { chrage() {} } }));
+    expect(await sim.settle(things.get('a').ask({ type: 'go' }))).toBe('done');
+  });
+
+  test('is accepted on a guest, which serves nothing', async () => {
+    const guest = await (await clusterWithGuests([A])).visit();
+    expect(() => rooms(guest, { name: 'things', machine: misspelt })).not.toThrow();
+    expect(() => entities(guest, defineKind({ name: 'things', machine: misspelt }))).not.toThrow();
   });
 });

@@ -4,7 +4,7 @@ import { BehaviorAlreadyRegisteredError, InvalidBehaviorError } from '../../erro
 import { type OptionRules, optionProblem } from '../../errors/option-rules.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
-import { checkDefinition } from '../../xstate/definition-mistakes.ts';
+import { checkActions, checkDefinition } from '../../xstate/definition-mistakes.ts';
 import { refuseXState6 } from '../../xstate/unsupported.ts';
 import { classifyBehavior } from '../refs/behavior.ts';
 import { RESTART_DEFAULTS, type RestartPolicy, restartProblem } from './restart-policy.ts';
@@ -53,7 +53,10 @@ export function createBehaviors(): Behaviors {
       const classified = classifyBehavior(behavior);
       if (!classified)
         throw new InvalidBehaviorError(name, `${KINDS}; this is ${preview(behavior)}`);
-      if (classified.kind === 'logic') checkDefinition(classified.logic, name);
+      if (classified.kind === 'logic') {
+        checkDefinition(classified.logic, name);
+        checkActions(classified.logic, name);
+      }
       behaviors.set(name, { behavior, known: checkOptions(name, options) });
     },
     get: (name) => behaviors.get(name)?.behavior,

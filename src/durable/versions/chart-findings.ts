@@ -1,31 +1,19 @@
 /** Finds the parts of a chart that silently do nothing, now or for stored entities. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { fieldsOf } from '../../fields.ts';
+import { undefinedActionsOf } from '../../xstate/definition-mistakes.ts';
 import { passes } from '../../xstate/guard-result.ts';
-import { activeStatesOf, statesOf } from '../../xstate/machines.ts';
+import { activeStatesOf } from '../../xstate/machines.ts';
 import type { Incompatibility } from '../executor/migration/incompatibilities.ts';
 import type { StoredActor } from '../record/entity-record.ts';
-import { actionsOf } from '../unnamed-matching/inline-actions.ts';
 import { instancesIn, machinesOf } from './machine-tree.ts';
 import type { Warning } from './report.ts';
 import { isUnwatched } from './written-fields.ts';
 
-/** The actions that a state names and its machine does not define. XState skips them. */
-export function undefinedActionsOf(logic: AnyActorLogic, kind: string): readonly Warning[] {
-  return [...machinesOf(logic)].flatMap(([{ root, implementations }, path]) => {
-    const names = statesOf(root)
-      .flatMap(([, state]) => actionsOf(state))
-      .flatMap(([use]) => (use && typeof use !== 'function' ? `${fieldsOf(use).type ?? use}` : []));
-    return [...new Set(names)]
-      .filter((name) => !implementations.actions[name])
-      .map((name) => ({
-        reason: 'unknown_action' as const,
-        name,
-        count: 0,
-        keys: [],
-        text: `'${kind}${path}' uses the action '${name}', which it does not define, so nothing runs`,
-        remedy: 'correct the name, or add the action to setup({ actions })',
-      }));
+/** These are only warnings, because the program may call `provide` before it serves the kind. */
+export function undefinedActionWarnings(logic: AnyActorLogic, kind: string): readonly Warning[] {
+  return undefinedActionsOf(logic, kind).map(({ name, text, remedy }) => {
+    const refused = `${text}, so a node refuses to serve it`;
+    return { reason: 'unknown_action', name, count: 0, keys: [], text: refused, remedy };
   });
 }
 

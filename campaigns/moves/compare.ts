@@ -11,7 +11,7 @@ import { type Rooms, rooms } from '../../src/rooms/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { drawLinks, drawPauseMs, pick, slowDown } from '../slow-links.ts';
 import { type Outline, outlinedMachine } from './outlines.ts';
-import { eventFor, machineOf, reorderRegions } from './plain.ts';
+import { eventFor, inChartOrder, machineOf, reorderRegions } from './plain.ts';
 
 const ROUNDS = 8;
 const ROUND_MS = 12_000;
@@ -143,7 +143,7 @@ export async function compare(subjects: readonly Subject[], slowSeed?: number) {
   }
 
   function startPlain(run: Run) {
-    const actor = createActor(run.machine, { clock });
+    const actor = inChartOrder(createActor(run.machine, { clock }));
     // A room or entity refuses the event on which a plain actor fails, so the comparison ends there.
     actor.subscribe({ error: () => cutShort(run) });
     return actor.start();

@@ -31,9 +31,22 @@ export function eventFor(snapshot: AnyMachineSnapshot, share: number): RolledEve
   return events[Math.floor(share * events.length)];
 }
 
+/** Gives each event its regions in the order of the chart, which the manual lists as a difference. */
+export function inChartOrder(actor: AnyActor, isOrdered = () => true): AnyActor {
+  const { logic } = actor;
+  const transition: AnyStateMachine['transition'] = (before, event, scope) => {
+    if (isOrdered()) {
+      const _nodes = activeStatesOf(before).toSorted((a, b) => a.order - b.order);
+      Object.assign(before, { _nodes, value: inDefinedOrder(before.machine.root, before.value) });
+    }
+    return logic.transition(before, event, scope);
+  };
+  return Object.assign(actor, { logic: Object.assign(Object.create(logic), { transition }) });
+}
+
 /**
- * Puts the actor's parallel regions in the order of a restored room or entity, which the manual
- * lists as a difference. Returns false if XState has left a parallel state without one of its
+ * Puts the actor's parallel regions in the order in which XState restores a room or an entity.
+ * Returns false if XState has left a parallel state without one of its
  * regions, which a restore enters again.
  */
 export function reorderRegions(actor: AnyActor, form: 'room' | 'entity'): boolean {

@@ -2,7 +2,7 @@
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { createActor, SimulatedClock } from 'xstate';
-import { eventFor, machineOf, reorderRegions } from '../../campaigns/moves/plain.ts';
+import { eventFor, inChartOrder, machineOf, reorderRegions } from '../../campaigns/moves/plain.ts';
 import { LAST_RELEASE } from '../../harness/release.mjs';
 import type { Rooms } from '../../src/rooms/index.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
@@ -123,8 +123,12 @@ describeLastRelease('rooms that move beside release', () => {
       write: false,
     }).outputFiles;
     const seeds = Array.from({ length: 16 }, (_, at) => at + 1);
+    let isToday = false;
     const plain = seeds.map((seed) =>
-      createActor(machineOf(seed, HOUR_MS, false), { clock: new SimulatedClock() }).start(),
+      inChartOrder(
+        createActor(machineOf(seed, HOUR_MS, false), { clock: new SimulatedClock() }),
+        () => isToday,
+      ).start(),
     );
     const [deploy, random] = [deploys(), seededRandom(1)];
     for (const [turn, build] of (
@@ -133,6 +137,7 @@ describeLastRelease('rooms that move beside release', () => {
       const member = await deploy(build, (next) =>
         next.run(serveGenerated, String(bundled?.text), seeds, HOUR_MS),
       );
+      isToday = build === 'today';
       for (const [at, actor] of plain.entries()) {
         const name = `seed-${seeds[at]}`;
         if (turn === 0) await member.run(play, name, true, []);

@@ -24,6 +24,14 @@ export const ROOMS = {
    * of a call.
    */
   ownerWaitMs: 10_000,
+  /** How long a starting node waits for its peers to judge its machine, before it starts anyway. */
+  deployCheckMs: 2_000,
+  /** How long it still accepts their answers. It outlasts the pauses that heartbeats tolerate. */
+  deployAnswerMs: 30_000,
+  /** How often a refused node asks again. A stopping peer waits for that, within its own limit. */
+  deployRecheckMs: 500,
+  /** How many earlier machines of a kind are recognized in a rollback. */
+  maxOutlines: 100,
   /** The total encoded size of the rooms in one result of `list`. */
   maxListBytes: 67_108_864,
   /**

@@ -20,7 +20,9 @@ import { unnamedInvocations } from './arrival.ts';
 import { checkAskOptions, checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
 import { LiveRooms, liveRooms } from './live-rooms.ts';
+import { failure } from './protocol.ts';
 import { RoomClient } from './room-client.ts';
+import { roomError } from './room-errors.ts';
 import { checkedKind, machinesIn } from './room-kind.ts';
 import { listRooms } from './room-list.ts';
 import { RoomServer } from './room-server.ts';
@@ -92,11 +94,22 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const live = new LiveRooms(kind, client, followers, internals.random);
   const warnings = machine ? unnamedInvocations(name, machinesIn(machine)) : [];
 
+  let server: RoomServer | null = null;
+  const refusal = () => server?.deployCheck.refusal ?? null;
+  actors.serving.add({
+    get obstacle() {
+      const detail = refusal();
+      return detail === null ? null : ({ reason: 'shards', detail } as const);
+    },
+    shards: [],
+  });
+
   async function serve(node: ActorNode): Promise<void> {
     await actors.whenStarted();
     if (!machine || node.isGuest || node.isOver || actors.isGathering) return;
     node.host.warn(warnings.splice(0));
-    await new RoomServer(node, kind, machine).start(transport);
+    server = new RoomServer(node, kind, machine);
+    await server.start(transport);
   }
   function begin({ node }: NodeRun): void {
     node.stops.add(() => followers.completeAll());
@@ -118,7 +131,13 @@ export function rooms(cluster: MeshCluster, given: RoomKind): object {
     forget: async (key: string, options?: AskOptions) =>
       client.request(checkedKey(key), 'forget', undefined, options),
     ...withCopiedArguments({
-      list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
+      list: async (query: unknown, options?: AskOptions) => {
+        const page = await listRooms(client, query, options);
+        // Deploy scripts stop the old node once `list` has resolved on the new one.
+        const problem = refusal();
+        if (problem !== null) throw roomError(name, 'list', failure('not_served', problem));
+        return page;
+      },
     }),
   };
   liveRooms.set(ownedByThisCopy(handle), live);

@@ -152,7 +152,8 @@ test.each<[string, (replyTo: unknown) => unknown]>([
   );
   // The first ten events of a type would be refused for a value that cannot move.
   for (const _tick of seats(10)) await settle(hall().ask({ type: 'tick' }));
-  const asked = hall().ask({ type: 'tick', isLast: true });
+  const last = { type: 'tick', isLast: true };
+  const asked = hall().ask(last);
   await sim.advance(500);
   replyTo?.send('at last');
   expect(await settle(asked)).toBe('at last');

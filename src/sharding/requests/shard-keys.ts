@@ -55,6 +55,8 @@ export interface StateCarrier<TSubscription> {
 export interface StateAdopter<TSubscription> {
   /** Whether the wait for a shard's states continues even if a request then times out. */
   readonly outwaitsRequests?: boolean;
+  /** Resolves once the node may take shards. */
+  whenFit?(): Promise<void>;
   /** Starts the key's machine from a state, or reports why it does not. */
   adopt(key: string, state: SavedState, subscription: TSubscription): void;
   /** Passes the loss of a state to the application's `onError`. */

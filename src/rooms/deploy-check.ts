@@ -37,6 +37,7 @@ export class DeployCheck implements RoomChart {
   /** Ordered from the oldest to the latest. */
   #served: readonly string[] = [];
   #isServing = false;
+  #answered: (() => void) | null = null;
   /** The last answer of each peer, or null if it does not serve the kind. */
   readonly #answers = new WeakMap<Association, Answer | null>();
   readonly #asked = new WeakSet<Association>();
@@ -58,7 +59,11 @@ export class DeployCheck implements RoomChart {
       for (const peer of this.#peers) if (!this.#answers.has(peer)) this.#ask(peer);
       return isStopping() || this.#isProven || this.#haveAllAnswered;
     };
-    await polled(isDecided, ROOMS.deployCheckMs, clock);
+    // Callers elsewhere may already wait, so the last answer does not wait for the next poll.
+    const decided = Promise.withResolvers<void>();
+    this.#answered = () => isDecided() && decided.resolve();
+    await Promise.race([decided.promise, polled(isDecided, ROOMS.deployCheckMs, clock)]);
+    this.#answered = null;
     this.refusal = this.#haveAllAnswered ? this.#objection : null;
     if (this.refusal !== null) {
       node.host.warn([{ code: 'CHARTMESH_CANNOT_MOVE', message: this.refusal }]);
@@ -139,6 +144,7 @@ export class DeployCheck implements RoomChart {
       const isValid = v.is(ANSWER, answer);
       if (isValid || answer === null) this.#answers.set(peer, isValid ? answer : null);
       if (isValid) this.#learn(answer.served);
+      if (this.#answers.has(peer)) this.#answered?.();
     });
   }
 

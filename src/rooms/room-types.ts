@@ -35,11 +35,10 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
    * late.
    *
    * If the initial state cannot be moved to another node, creating the room fails as
-   * `not_storable`. A node also encodes the room for the first ten events of each type. If an ask
-   * has put a value such as a class instance into a context, it fails in the same way, and all
-   * further asks of that type are checked. After any other failure, the node warns with
-   * `CHARTMESH_CANNOT_MOVE`, and the room runs until its next move loses it. Encoding calls the
-   * getters in the context, so they must have no side effects.
+   * `not_storable`. So does an ask that puts a value such as a class instance into a context. A
+   * node checks that by encoding the room for the first ten events of each type, so getters must
+   * have no side effects. Any other fault causes the warning `CHARTMESH_CANNOT_MOVE`, and the next
+   * move loses the room.
    *
    * A reference to a stopped child keeps its last snapshot during a move. If that snapshot is not
    * plain data, or would exceed the size limit, the reference becomes undefined, with the same

@@ -168,8 +168,8 @@ describe('a node starts', () => {
   test('in a rollback, after the seed has restarted without a peer', async () => {
     const { sim, start, stop, send } = await cluster(VOTING, 'idle');
     await start('b', VOTING);
-    sim.stop('a');
-    await sim.advance(10_000);
+    await stop('a');
+    sim.kill('a');
     await start('a', RENAMED);
     await stop('b');
     await send('a', 'estimating');

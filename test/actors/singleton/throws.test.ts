@@ -53,11 +53,16 @@ test.each([
   ['a raised event', { actions: [count, raise({ type: 'bad' })] }],
   ['an action after a delayed event', { actions: [raise({ type: 'next' }, { delay: 5 }), fail] }],
 ])('if %s throws on an ask, only that ask fails with handOver', async (_, go) => {
-  const { ask, seen } = await invoices(go);
+  const { ask } = await invoices(go);
   expect([await ask('go'), await ask('next')]).toEqual([
     expect.stringMatching(/^failed: .*no customer/s),
     2,
   ]);
+});
+
+test('a TypeError on a refused ask is reported', async () => {
+  const { ask, seen } = await invoices({ actions: assign(fail) });
+  await ask('go');
   expect(seen).toEqual(['actor.threw']);
 });
 

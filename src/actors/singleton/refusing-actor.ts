@@ -11,7 +11,7 @@ import type { ActorHost } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import { pathsBelow } from '../moving/own-actors.ts';
 import { replyOf } from '../refs/reply.ts';
-import { LogicActor } from './logic-actor.ts';
+import { LogicActor } from '../running/logic-actor.ts';
 
 type Transition = AnyActorLogic['transition'];
 

@@ -1,6 +1,6 @@
 /** What sets rooms apart from entities: losses, expiry, limits, and their own messages. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { assign, enqueueActions, forwardTo, fromTransition, sendTo, raise } from 'xstate';
+import { assign, enqueueActions, forwardTo, fromTransition, raise, sendTo } from 'xstate';
 import { ActorsOwner } from '../../src/actors/actor-owners.ts';
 import { entity, startEntity } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';

@@ -19,7 +19,7 @@ export async function deliver(
 ): Promise<Outcome> {
   let delivered: Failure['delivered'] = 'no';
   let cause: unknown;
-  let omitted: { readonly has: undefined } | undefined;
+  let omitted: object | undefined;
   const timeout = () => new AskError({ reason: 'timeout', delivered }, { cause });
   const checkedBody = () => {
     // Without a caller id, the handler could not detect that another user has logged in since.
@@ -48,10 +48,10 @@ export async function deliver(
       if (delivered !== 'yes' && failure?.delivered !== 'no') {
         delivered = failure?.delivered ?? 'maybe';
       }
-      // The field `has` (the tags of earlier responses) may be what made the request exceed the
-      // handler's `bodyBytes`, so retry without it.
+      // The fields `has` (the tags of earlier responses) and `abandoned` may be what made the
+      // request exceed the handler's `bodyBytes`, so retry without them.
       if (failure?.reason === 'too_large' && !omitted) {
-        omitted = { has: undefined };
+        omitted = { has: undefined, abandoned: undefined };
         continue;
       }
       // Retry `too_many_requests` too, since queued events can leave faster than the rate limit

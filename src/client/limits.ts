@@ -15,6 +15,8 @@ export const CLIENT = {
   maxEventPauseMs: 1_000,
   /** Pending events per entity. More than this indicates a loop in the page. */
   maxPending: 1_000,
+  /** A request revokes at most this many abandoned events, since each costs the server a receipt. */
+  maxAbandoned: 16,
   /** An event is not sent after it has waited this share of `timeoutMs` for earlier events. */
   waitShare: 0.99,
   /** Streams across all tabs. HTTP/1.1 allows six connections; two stay free for other requests. */

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { fieldsOf } from '../fields.ts';
 import { ROOMS } from '../limits/rooms.ts';
 import { holds } from '../sharding/live/expectation.ts';
+import { isRevocation } from '../sharding/live/revocation.ts';
 import { type Answer, type AskIf, failure, type Outcome } from './protocol.ts';
 import type { Receipt } from './receipts.ts';
 import type { RoomHost } from './room.ts';
@@ -19,8 +20,9 @@ const NO_REPLY = 'the event has run, but its reply was too late or too large to 
  */
 export function askIf(host: RoomHost, key: string, request: AskIf, run: () => Answer): Answer {
   const { rooms, codec } = host;
-  const runIfExpected = () => {
+  const runIfExpected = (): Answer => {
     const room = rooms.get(key);
+    if (room?.exists && isRevocation(request.event, request.expect)) return [undefined];
     const actual = { life: room?.life ?? null, version: room?.version, snapshot: room?.state };
     const isMet = holds(request.expect, actual, (part) => codec.contentOf([part]));
     return isMet ? run() : failure('unexpected');
@@ -44,7 +46,8 @@ function runOnce(host: RoomHost, key: string, request: AskIf, run: () => Answer)
   if (known) return known.event === event ? repeat(host, known) : failure('once_conflict');
   // `expect: false` means that the rules have denied the caller, who must not learn from an
   // `overloaded` error that the room exists.
-  if (request.expect !== false && earlier?.hasSpaceFor(caller) === false) {
+  const isDenied = request.expect === false && !isRevocation(request.event, request.expect);
+  if (!isDenied && earlier?.hasSpaceFor(caller) === false) {
     const problem = `a room of '${host.name}' has had ${ROOMS.maxReceipts} events of pages within ${ROOMS.receiptMs} ms. Spread its callers over several rooms`;
     return failure('overloaded', problem);
   }

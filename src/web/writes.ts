@@ -6,6 +6,7 @@ import {
   plainIssues,
   type StandardSchema,
 } from '../actors/running/standard-schema.ts';
+import { CLIENT } from '../client/limits.ts';
 import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';
@@ -15,6 +16,7 @@ import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits/web.ts';
+import { REVOCATION } from '../sharding/live/revocation.ts';
 import type { Answers } from './answers.ts';
 import type { Caller } from './caller.ts';
 import { allowedWithoutRead, type Decision, decide, partsOf } from './decision.ts';
@@ -37,7 +39,8 @@ export async function ask(write: Write): Promise<string> {
   const { caller, body, settings } = write;
   const timeoutMs = settings.limits.askMs;
   const { type, ...data } = fieldsOf(body.event);
-  const once = onceOf(write);
+  const once = onceOf(caller, body.once);
+  let abandoned = abandonedIn(write);
   if (typeof type !== 'string') throw new Refusal('bad_request');
   const { views, key } = targetOf(write);
   const { exposure } = views;
@@ -45,6 +48,8 @@ export async function ask(write: Write): Promise<string> {
   const by = caller.id;
   const asked = { caller, key, event: { ...event, by } };
   const early = allowedWithoutRead(exposure, asked);
+  const revoke = (each: string) =>
+    exposure.live.ask(key, REVOCATION, { once: each, by, expect: false, timeoutMs });
 
   // A decision that was made on a cached state (`early`) is an extra attempt, so that an outdated
   // cache does not use up one of the `maxChecks` attempts.
@@ -58,8 +63,15 @@ export async function ask(write: Write): Promise<string> {
     // Send even a denied request, with `expect: false`. It cannot run, but if it is a retry, it
     // gets the stored answer. The original event may itself have removed the caller's permission.
     const expect = typeof decision === 'string' ? false : decision;
+    // Only a caller who may send can store receipts, and only in something that exists.
+    if (abandoned.length > 0 && expect && expect.life !== null) {
+      await Promise.all(abandoned.map((each) => revoke(each).catch(ifUnavailable(write.report))));
+      abandoned = [];
+    }
     try {
       const { answer, seen } = await exposure.live.ask(key, event, { once, by, expect, timeoutMs });
+      // This event has created the room or the entity.
+      if (abandoned.length > 0 && expect) await Promise.allSettled(abandoned.map(revoke));
       const shown = () => exposure.answers.get(type)?.({ caller, answer });
       return outcomeOf(write, { views, key, seen }, shown);
     } catch (error) {
@@ -101,7 +113,7 @@ function restless({ exposure }: Views, parts: string): Error {
 export async function create(write: Write): Promise<string> {
   const { caller, body, settings } = write;
   const timeoutMs = settings.limits.askMs;
-  const once = body.once === undefined ? undefined : onceOf(write);
+  const once = body.once === undefined ? undefined : onceOf(caller, body.once);
   const { views, key } = targetOf(write);
   const { creation, live } = views.exposure;
   if (!creation) throw new Refusal('forbidden');
@@ -119,12 +131,26 @@ export function isKey(key: unknown): key is string {
   return keyFault(key) === null;
 }
 
-function onceOf({ caller: { id }, body: { once } }: Write): string {
+function onceOf({ id }: Caller, once: unknown): string {
   if (!isKey(once) || once.length > WEB.maxOnceLength) throw new Refusal('bad_request');
   // Include the caller in the idempotency key, or one user could get another's answer, or block the
   // other's event. Only a hash of the id is used, because the id may identify a person, and the key
   // stays stored after `forget`.
   return `web:${hash('sha256', id, 'base64url')}:${once}`;
+}
+
+/** The keys of this page's earlier events that may still be on their way. */
+function abandonedIn({ caller, body: { abandoned = [] } }: Write): readonly string[] {
+  if (!Array.isArray(abandoned)) throw new Refusal('bad_request');
+  return abandoned.slice(-CLIENT.maxAbandoned).map((once) => onceOf(caller, once));
+}
+
+/**
+ * Makes the page retry a revocation that may not have arrived. Other errors need no handling:
+ * `once_conflict` means that the abandoned event has run already, and the event meets the rest too.
+ */
+function ifUnavailable(report: Report): (error: unknown) => void {
+  return (error) => reasonOf(error) === 'unavailable' && undelivered(report)(error);
 }
 
 function targetOf({ caller, body, kinds }: Write): { views: Views; key: string } {

@@ -1,6 +1,6 @@
 import { AskError } from './ask-error.ts';
 import { deadline, pause } from './deadline.ts';
-import { CLIENT } from './limits.ts';
+import * as CLIENT from './limits.ts';
 import type { Failure, Outcome } from './protocol.ts';
 import type { Login, Server } from './server.ts';
 

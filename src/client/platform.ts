@@ -1,7 +1,7 @@
 /** All that the client takes from its runtime: time, randomness, and the page. */
 
 import type { Clock, Random } from '../ports.ts';
-import { CLIENT } from './limits.ts';
+import * as CLIENT from './limits.ts';
 
 export type ClientClock = Pick<Clock, 'wallNow' | 'setTimeout' | 'clearTimeout'>;
 

@@ -2,7 +2,7 @@
 import type { SnapshotFrom, StateValue, StateValueFrom, TagsFrom } from 'xstate';
 import { fieldsOf, isPlain } from '../fields.ts';
 import type { AskError } from './ask-error.ts';
-import { CLIENT } from './limits.ts';
+import * as CLIENT from './limits.ts';
 import type { State, Visible } from './protocol.ts';
 import type { AsJson, ProgressOf, Shape } from './shape.ts';
 

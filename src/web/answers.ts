@@ -3,7 +3,7 @@
  * next response to the same page can contain only a patch. Each remembered view has a random tag,
  * which the page sends back in the field `has`.
  */
-import { CLIENT } from '../client/limits.ts';
+import * as CLIENT from '../client/limits.ts';
 import type { Outcome } from '../client/protocol.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The handler: it checks where a request comes from and who makes it, and then routes it. */
 
-import { CLIENT } from '../client/limits.ts';
+import * as CLIENT from '../client/limits.ts';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
 import { runContained } from '../system/no-context.ts';

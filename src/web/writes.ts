@@ -6,7 +6,7 @@ import {
   plainIssues,
   type StandardSchema,
 } from '../actors/running/standard-schema.ts';
-import { CLIENT } from '../client/limits.ts';
+import * as CLIENT from '../client/limits.ts';
 import { copyOf } from '../codec/copy.ts';
 import type { Seen } from '../durable/live.ts';
 import { keyFault } from '../durable/store/storable.ts';

@@ -1,6 +1,6 @@
 /** The relations between limits that their comments state. */
 import { expect, test } from 'vitest';
-import { CLIENT } from '../../src/client/limits.ts';
+import * as CLIENT from '../../src/client/limits.ts';
 import { DURABLE } from '../../src/limits/durable.ts';
 import { LINE } from '../../src/limits/line.ts';
 import { MOVES } from '../../src/limits/moves.ts';

@@ -24,6 +24,10 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
 
 /** The parts of messages that released tests expect, each with today's wording. */
 const REWORDED: readonly (readonly [string, string])[] = [
+  [
+    'has no replica for the method "who"',
+    'has no replica for the method "who"; if one is starting or joining, call `waitFor` first',
+  ],
   // The warning of a stop lists only the work that is unfinished.
   ['asks without a reply: 0, servers whose \\`terminate\\` has not finished: 0, ', ''],
   ['asks without a reply: 1,', 'asks without a reply: 1'],

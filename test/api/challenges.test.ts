@@ -115,3 +115,41 @@ describe('the session with a peer whose node id is claimed by a second process',
     expect(refusals[0]).toBe('leaving');
   });
 });
+
+describe('a second process with the id of a running node', () => {
+  async function refusedClone() {
+    const world = virtualWorld();
+    const { b } = await pair(world);
+    const [clone, newcomer] = [world.node(C), world.node('10.0.0.4')];
+    await world.start(clone, { nodeName: 'b', host: C, advertiseHost: B, clusterSecret });
+    await world.start(newcomer, { nodeName: 'd', host: '10.0.0.4', clusterSecret });
+    const dial = async ({ cluster }: VirtualNode, host: string) => {
+      const outcome = cluster.connect(`${host}:4369`).then(
+        () => 'connected',
+        ({ reason }) => reason,
+      );
+      await world.advance(15_000);
+      return outcome;
+    };
+    expect(await dial(clone, A)).toBe('name_conflict');
+    return { world, b, clone, newcomer, dial };
+  }
+
+  it('accepts no newcomer after it was refused', async () => {
+    const { newcomer, dial } = await refusedClone();
+    expect(await dial(newcomer, C)).toBe('busy');
+  });
+
+  it('accepts peers again once it is no longer refused', async () => {
+    const { world, newcomer, dial } = await refusedClone();
+    await world.advance(60_000);
+    expect(await dial(newcomer, C)).toBe('connected');
+  });
+
+  it('accepts peers as soon as it has taken the place of the first process', async () => {
+    const { world, b, clone, newcomer, dial } = await refusedClone();
+    void b.cluster.stop();
+    await world.advance(1_000);
+    expect([await dial(clone, A), await dial(newcomer, C)]).toEqual(['connected', 'connected']);
+  });
+});

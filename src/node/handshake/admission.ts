@@ -74,6 +74,8 @@ export class Admission {
   readonly acceptLimiter: AcceptLimiter;
   readonly #sessionLimits: SessionLimits;
   #sessionCount = 0;
+  /** Until this time, this node assumes that another process has its id. */
+  #idRefusedUntil = 0;
   readonly #keys = new Map<string, { readonly pair: KeyPair; readonly madeAt: number }>();
 
   constructor(parts: AdmissionParts) {
@@ -135,6 +137,17 @@ export class Admission {
     if (dial) dial.hasMetItself = true;
   }
 
+  /**
+   * Notes that a peer has refused this node because another process has its id. A node without peers
+   * then accepts none, until one of its own dials succeeds, or they are no longer refused.
+   */
+  idRefusedBy(peer: NodeId): void {
+    const { clock, config, members, sessions } = this.parts;
+    // If the two processes meet each other, neither knows which one the cluster has admitted.
+    if (peer === members.self.id || sessions.ofNodes.length > 0) return;
+    this.#idRefusedUntil = clock.now() + 2 * config.reconnectMaxDelayMs;
+  }
+
   admit(peer: RunIdentity, { expectedPeer, guest, renew }: DialerRequest): AdmissionVerdict {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
@@ -148,6 +161,9 @@ export class Admission {
         ? { kind: 'accept' }
         : { kind: 'refuse', status: 'stale', knownIncarnation: 0 };
     }
+    // A newcomer that has not met the other process yet would give this one its place.
+    if (!guest && this.parts.clock.now() < this.#idRefusedUntil)
+      return { kind: 'refuse', status: 'busy', knownIncarnation: 0 };
     return admit({
       self: members.self,
       leaving: sessionLifecycle.isLeaving,
@@ -215,6 +231,7 @@ export class Admission {
     const { clock, counters, dataPlane, faults, receive, sessionLifecycle } = this.parts;
     this.acceptLimiter.met(channel.link.remote.host);
     this.#sessionCount += 1;
+    if (input.initiator === 'local') this.#idRefusedUntil = 0;
     return new Session(
       {
         ...input,

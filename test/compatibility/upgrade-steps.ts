@@ -24,9 +24,11 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
 
 /** The parts of messages that released tests expect, each with today's wording. */
 const REWORDED: readonly (readonly [string, string])[] = [
+  // The error of a call that finds no replica ends with a remedy.
+  ["('gte'))).message.split('; ')[1]", '(`gte`))).message.match(/did.*\\?/)?.[0]'],
   [
     'has no replica for the method "who"',
-    'has no replica for the method "who"; if one is starting or joining, call `waitFor` first',
+    'has no replica for the method "who". If its node is starting or joining, call `waitFor` first',
   ],
   // The warning of a stop lists only the work that is unfinished.
   ['asks without a reply: 0, servers whose \\`terminate\\` has not finished: 0, ', ''],

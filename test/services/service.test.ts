@@ -225,7 +225,7 @@ describe('errors', () => {
 
   test('the suggested name follows the services as they come and go', async () => {
     const { on, outcome, users } = await simulated(1);
-    const suggestion = async () => (await outcome(users.ask('gte'))).message.split('; ')[1];
+    const suggestion = async () => (await outcome(users.ask('gte'))).message.match(/did.*\?/)?.[0];
     expect(await suggestion()).toBeUndefined();
     const replica = await outcome(on(1).serve('user', { get: () => 1 }));
     expect([await suggestion(), await suggestion()]).toEqual(Array(2).fill('did you mean "user"?'));

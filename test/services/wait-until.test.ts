@@ -172,7 +172,7 @@ describe('while a stop waits for a promise', () => {
     await sim.advance(100);
     expect((await outcome(users.waitFor('who', { timeoutMs: 1 }))).name).toBe('EmptyGroupError');
     expect((await outcome(on(1).service('users').ask('who'))).message).toBe(
-      'The service "users" has no replica for the method "who"; if one is starting or joining, call `waitFor` first',
+      'The service "users" has no replica for the method "who". If its node is starting or joining, call `waitFor` first',
     );
   });
 });

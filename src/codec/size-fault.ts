@@ -2,6 +2,7 @@
 import { isError } from '../errors/short-text.ts';
 import { isPlain } from '../fields.ts';
 import { plainFieldsOf } from './error-fields.ts';
+import { isHuge } from './huge-array.ts';
 import { join, type Part, type PayloadFault, partsOf, stepTo } from './payload-fault.ts';
 import { isBytes } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
@@ -12,11 +13,6 @@ import type { SizeLimits } from './writer.ts';
 const LARGE_SHARE = 0.25;
 /** Only sizes from this one up are cached, since measuring a smaller object again is faster. */
 const REMEMBERED_SIZE = 256;
-/**
- * A longer array is measured by its length alone, since it may be a sparse array with a billion
- * empty slots.
- */
-const MAX_WALKED_ITEMS = 2 ** 24;
 
 export function sizeFault(
   value: unknown,
@@ -92,7 +88,7 @@ class SizeEstimator {
   #sizeInside(value: object): number {
     let size = 0;
     if (Array.isArray(value)) {
-      if (value.length > MAX_WALKED_ITEMS) return value.length;
+      if (isHuge(value)) return value.length;
       for (const item of value) size += this.sizeOf(item);
     } else if (isPlain(value)) {
       for (const key in value) size += this.sizeOf(key) + this.sizeOf(value[key]);
@@ -105,7 +101,7 @@ class SizeEstimator {
 }
 
 function* stepsOf(value: object): Iterable<Part> {
-  if (Array.isArray(value) && value.length > MAX_WALKED_ITEMS) return;
+  if (Array.isArray(value) && isHuge(value)) return;
   if (isPlain(value)) for (const key in value) yield [stepTo(key), value[key]];
   else yield* partsOf(value, []) ?? [];
   if (isError(value)) for (const [key, field] of plainFieldsOf(value)) yield [stepTo(key), field];

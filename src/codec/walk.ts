@@ -2,6 +2,7 @@
  * The bounded traversal of users' values: arrays, sets, maps and the fields of objects. A caller
  * decides which values are containers, and what becomes of all others.
  */
+import { isHuge } from './huge-array.ts';
 import { isMap, isSet } from './realm.ts';
 
 /** The reason why a walk does not enter a container. */
@@ -70,7 +71,9 @@ export class Walk {
       return replaced;
     };
     if (Array.isArray(contents)) {
-      const parts = contents.map(replace);
+      const parts = isHuge(contents)
+        ? Object.assign(new Array(contents.length), replacedFields(contents, replace))
+        : contents.map(replace);
       return isChanged ? parts : contents;
     }
     if (isSet(contents)) {

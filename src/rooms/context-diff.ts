@@ -5,7 +5,9 @@
  * That copy comes from the decoder, so it has no cycles, and a bounded size and depth. The
  * comparison descends only where the copy does, so the same bounds hold for any context.
  */
+
 import { fieldAt } from '../codec/field-at.ts';
+import { isHuge } from '../codec/huge-array.ts';
 import type { Patch } from '../codec/patch.ts';
 import { isBytes, isDate, isMap, isSet } from '../codec/realm.ts';
 import { isPlain } from '../fields.ts';
@@ -37,7 +39,8 @@ export class ContextDiff {
    * @throws NotSerializableError
    */
   between(copy: unknown, live: unknown): Patch | undefined {
-    if (Array.isArray(copy) && Array.isArray(live)) return this.#ofItems(copy, live);
+    if (Array.isArray(copy) && Array.isArray(live) && !isHuge(live))
+      return this.#ofItems(copy, live);
     if (isPlain(copy) && isPlain(live)) return this.#ofFields(copy, live);
     return this.#isEqual(copy, live) ? undefined : [live];
   }

@@ -4,6 +4,7 @@ import type { AnyActorRef } from 'xstate';
 import { type Asker, ReplyTo } from '../actors/association/reply-to.ts';
 import { pathsBelow } from '../actors/moving/own-actors.ts';
 import { fieldAt } from '../codec/field-at.ts';
+import { walkableItems } from '../codec/huge-array.ts';
 import { isCollection } from '../codec/walk.ts';
 import type { AskReason, Delivered } from '../errors/actors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
@@ -77,7 +78,7 @@ export function objectsIn(root: AnyActorRef, events: readonly object[]): Readonl
   }
   // The loop also visits what it adds, each object once. A `Walk` would copy each container.
   for (const each of found) {
-    if (Array.isArray(each)) for (let at = 0; at < each.length; at += 1) add(each[at]);
+    if (Array.isArray(each)) for (const item of walkableItems(each)) add(item);
     else if (isPlain(each)) for (const name in each) add(fieldAt(each, name));
     else if (isCollection(each)) for (const part of each) add(part);
   }

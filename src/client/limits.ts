@@ -16,7 +16,7 @@ export const maxPauseMs = 5_000;
 export const maxEventPauseMs = 1_000;
 /** Pending events per entity. More than this indicates a loop in the page. */
 export const maxPending = 1_000;
-/** A request revokes at most this many abandoned events, since each costs the server a receipt. */
+/** A request revokes at most this many abandoned events, as each costs the server a receipt. */
 export const maxAbandoned = 16;
 /** An event is not sent after it has waited this share of `timeoutMs` for earlier events. */
 export const waitShare = 0.99;

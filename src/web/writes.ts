@@ -147,7 +147,7 @@ function abandonedIn({ caller, body: { abandoned = [] } }: Write): readonly stri
 
 /**
  * Makes the page retry a revocation that may not have arrived. Other errors need no handling:
- * `once_conflict` means that the abandoned event has run already, and the event meets the rest too.
+ * `once_conflict` means that the abandoned event has run, and the new event meets all others too.
  */
 function ifUnavailable(report: Report): (error: unknown) => void {
   return (error) => reasonOf(error) === 'unavailable' && undelivered(report)(error);

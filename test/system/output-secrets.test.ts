@@ -12,7 +12,7 @@ test('a log hides the values of secret environment variables, and keeps those of
   vi.stubEnv('USE_TOKEN', 'true');
   const error = new Error('made/up/1234 or made%2Fup%2F1234 at login.shop.test, retry is true');
   await expect
-    .poll(() => logged(error), { timeout: 30_000 })
+    .poll(() => logged(error))
     .toMatchObject({
       error: { message: '[hidden] or [hidden] at login.shop.test, retry is true' },
     });

@@ -1,7 +1,11 @@
 /** A proxy holds a request up until the page has given up on it, and has sent another event. */
-import { describe, expect, test } from 'vitest';
-import { ENGINES, type Engine } from '../web/engines.ts';
-import { WebNodes } from '../web/web-nodes.ts';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind } from '../../src/durable/index.ts';
+import { createSimulation } from '../../src/testing/index.ts';
+import { expose, web } from '../../src/web/index.ts';
+import { ENGINES, type Engine, serve } from '../web/engines.ts';
+import { callerOf, requestOf, WebNodes } from '../web/web-nodes.ts';
 
 const note = (text: string) => ({ type: 'note', text }) as const;
 
@@ -53,6 +57,37 @@ describe.each(ENGINES)('an event for %s that has timed out', (engine) => {
     await ask('third');
     const bodies = await Promise.all(requests.map((request) => request.text()));
     expect(bodies.map((body) => body.includes('abandoned'))).toEqual([false, true, false]);
+  });
+
+  test('is refused if it arrives after the event that has created its receiver', async () => {
+    const sim = createSimulation({ seed: 1, nodes: 1 });
+    onTestFinished(() => sim.dispose());
+    sim.start();
+    await sim.waitForConvergence();
+    const machine = createMachine({ types: { events: {} as { type: 'flip' } }, on: { flip: {} } });
+    const served = serve(
+      engine,
+      sim.node('n1').cluster,
+      defineKind({ name: 'lamps', machine, input: () => undefined }),
+    );
+    const yes = () => true;
+    const lamps = expose(served, {
+      events: { flip: null },
+      create: yes,
+      read: yes,
+      send: yes,
+      view: () => ({}),
+    });
+    const api = web({ caller: callerOf, kinds: { lamps } });
+    onTestFinished(() => api.close());
+    const statusOf = async (more: object) => {
+      const body = { kind: 'lamps', key: 'a', event: { type: 'flip' }, ...more };
+      return (await sim.settle(api(requestOf('ask', body)))).status;
+    };
+    expect(await statusOf({ once: 'second', abandoned: ['first'] })).toBe(200);
+    expect([await statusOf({ once: 'first' }), await statusOf({ once: 'third' })]).toEqual([
+      409, 200,
+    ]);
   });
 
   test('is not revoked by a request that the rules deny', async () => {

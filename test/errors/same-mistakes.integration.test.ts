@@ -58,7 +58,8 @@ async function openCalls(caller: string) {
     'actor.send': (data) => actor.send(put(data)),
     'keyed.request': (data, options = {}) =>
       keyed.request(message<object>('put'), { data }, options),
-    'keyed.notify': (data, options = {}) => keyed.notify(message<object>('put'), { data }, options),
+    'keyed.notify': (data, options = {}) =>
+      keyed.notify(message<object>('put'), { data }, options as never),
     'room.ask': (data, options) => room.ask(put(data), options),
     'rooms.create': (data, options) => allRooms.create('b', { data }, options),
     'entity.ask': (data, options) => entity.ask(put(data), options),

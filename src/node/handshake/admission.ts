@@ -138,8 +138,8 @@ export class Admission {
   }
 
   /**
-   * Notes that a peer has refused this node because another process has its id. A node without peers
-   * then accepts none, until one of its own dials succeeds, or they are no longer refused.
+   * Notes that a peer has refused this node because another process has its id. A node without
+   * peers then accepts none, until one of its own dials succeeds, or they are no longer refused.
    */
   idRefusedBy(peer: NodeId): void {
     const { clock, config, members, sessions } = this.parts;

@@ -1,7 +1,7 @@
 /**
- * Revokes the idempotency key of an event that a page has given up on. The room or the entity stores
- * a receipt under that key, as if another event had used it. If the abandoned request still arrives,
- * it fails as `once_conflict`, and so cannot overwrite the page's later events.
+ * Revokes the idempotency key of an event that a page has given up on. The room or the entity
+ * stores a receipt under that key, as if another event had used it. If the abandoned request still
+ * arrives, it fails as `once_conflict`, and so cannot overwrite the page's later events.
  */
 import { fieldsOf } from '../../fields.ts';
 import type { Expectation } from './expectation.ts';

@@ -1,4 +1,4 @@
-/** Keeps a node from serving a kind that would break stored entities, and records those it serves. */
+/** Keeps a node from serving a kind that would break stored entities, and records the others. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { pause } from '../../support/timers.ts';

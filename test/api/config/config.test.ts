@@ -47,6 +47,7 @@ it('`parseConfig` fills in the default of every omitted option', () => {
     collectGarbage: false,
     store: null,
     links: 'tcp',
+    hasCertificates: false,
     hasNameSuffix: false,
     lastPort: 4369,
     secretNames: [],

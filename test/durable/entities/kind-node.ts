@@ -34,7 +34,8 @@ export class KindNode {
       seed: 1,
       nodes: 1,
       onStart: ({ cluster }) => {
-        for (const kind of this.kinds) entities(cluster, kind, { store: stores[kind.name] });
+        for (const kind of this.kinds)
+          entities(cluster, kind, { store: stores[kind.name], ifIncompatible: 'serve' });
         cluster.events$.subscribe((event) => {
           if (event.type === 'entity.troubled') this.troubles.push(String(event.error));
           if (event.type === 'step.failed' && event.retryAt === null)

@@ -51,7 +51,7 @@ export async function start({ nodes = 1, ...options }: Options = {}) {
     nodes: nodes + 1,
     onStart: ({ name, cluster }) => {
       if (name === asker) entities(cluster, { name: 'tabs' });
-      else entities(cluster, served.kind);
+      else entities(cluster, served.kind, { ifIncompatible: 'serve' });
     },
   });
   const reads = { count: 0 };

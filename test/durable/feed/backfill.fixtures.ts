@@ -22,7 +22,10 @@ export async function shop(
     seed: 1,
     nodes,
     onStart: ({ cluster }) => {
-      const served = entities(cluster, program.kind as CartKind, { store });
+      const served = entities(cluster, program.kind as CartKind, {
+        store,
+        ifIncompatible: 'serve',
+      });
       if (program.consumes) served.feed('report', (all) => void seen.push(...all), { batch: 500 });
       cluster.events$.subscribe((event) => {
         if (event.type === 'entity.troubled') troubled.push(event.entity);

@@ -76,7 +76,7 @@ export class IndexedOrders {
       nodes,
       onStart: ({ name, cluster }) => {
         const kind = this.#kinds.get(name);
-        if (kind) entities(cluster, kind);
+        if (kind) entities(cluster, kind, { ifIncompatible: 'serve' });
         cluster.events$.subscribe((event) => {
           if (!('entity' in event)) return;
           this.told.push(`${event.type} ${event.entity}: ${fieldsOf(event.error).message}`);

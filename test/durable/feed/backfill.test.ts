@@ -67,7 +67,7 @@ test('`backfill` migrates an old record, and reports one whose migration throws'
     failures: [{ key: 'b', error: expect.stringContaining('no such item') }],
   });
   expect(seen).toMatchObject([{ key: 'a', version: 2, to: 'filling', context: { items: 0 } }]);
-  expect(troubled).toEqual(['carts/b']);
+  expect(troubled).toEqual(['carts', 'carts/b']);
 });
 
 test('`backfill` refuses invalid arguments immediately', async () => {

@@ -3,7 +3,13 @@
  * only that event fails. Any other error still ends it, because nobody would repeat the result of
  * a child or a delay, so the machine would wait forever.
  */
-import type { AnyActor, AnyActorLogic, AnyActorScope, ExecutableActionObject } from 'xstate';
+import type {
+  AnyActor,
+  AnyActorLogic,
+  AnyActorScope,
+  EventObject,
+  ExecutableActionObject,
+} from 'xstate';
 import { replaceLogic } from '../../xstate/actors.ts';
 import { extended } from '../../xstate/machine-rules.ts';
 import { resetSystemIds } from '../../xstate/systems.ts';
@@ -51,7 +57,12 @@ export class RefusingActor extends LogicActor {
     this.#refuse = null;
   }
 
-  #transition(logic: AnyActorLogic, ...[before, event, scope]: Parameters<Transition>): unknown {
+  #transition(
+    logic: AnyActorLogic,
+    before: unknown,
+    event: EventObject,
+    scope: AnyActorScope,
+  ): unknown {
     const refuse = this.#refuse;
     if (refuse === null) return logic.transition(before, event, scope);
     this.#refuse = null;
@@ -62,8 +73,8 @@ export class RefusingActor extends LogicActor {
     };
     try {
       const after: unknown = logic.transition(before, event, this.#holding);
-      for (const send of this.#replies) send();
-      for (const effect of this.#effects) scope.defer(effect);
+      this.#replies.forEach(call);
+      if (this.#effects.length > 0) for (const effect of this.#effects) scope.defer(effect);
       return after;
     } catch (error) {
       const actors = [...pathsBelow(this.actor)].map(([each]) => each);
@@ -82,4 +93,8 @@ export class RefusingActor extends LogicActor {
     if (send) this.#replies.push(send);
     else scope.actionExecutor(action);
   }
+}
+
+function call(run: () => void): void {
+  run();
 }

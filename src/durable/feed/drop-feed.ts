@@ -7,8 +7,11 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import { pause } from '../../support/timers.ts';
+import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
 import { feedKindOf } from '../record/transition-entry.ts';
 import { randomId } from '../store/entity-store.ts';
+import { servedIn } from '../store/served.ts';
 import { keyFault } from '../store/storable.ts';
 import { abandonBackfill, type BackfillHost } from './backfill-portion.ts';
 
@@ -75,6 +78,10 @@ export async function dropPortion(
   }
   if (after === null) return { after, steps: await store.dropSteps(feedKindOf(kind.name, feed)) };
   const from = typeof after === 'string' && keyFault(after) === null ? after : '';
+  // The other nodes write the feed until their next renewal shows that no lease declares it. That
+  // would put its name back into the rows.
+  const writers = served.leases().filter(({ serves }) => servedIn(serves, kind.name));
+  if (from === '' && writers.length > 1) await pause(served.clock, 2 * OWNERSHIP_TIMING.renewMs);
   if (from === '') await abandonBackfill(served, feed);
   return { after: await store.endFeed(kind.name, feed, from, randomId(random)), steps: 0 };
 }

@@ -14,6 +14,8 @@ import type { DryRun } from './dry-run.ts';
 
 /** A start reads only this many entities, so that it takes no longer for a huge kind. */
 const MAX_ENTITIES = 10_000;
+/** It reads them only for this long, so that a slow store does not block the deploy. */
+const MAX_SAMPLE_MS = 15_000;
 /** The keys that one search returns, and the records that are in memory at once. */
 const [KEYS_PER_SEARCH, RECORDS_PER_READ] = [500, 50];
 /** The keys that one statement visits in the search for a version. */
@@ -65,11 +67,13 @@ export function wholeEvidence({ store, cluster, clock, random }: Scan): Evidence
 
 export function sampledEvidence(scan: Scan, session: StoreSession): Evidence {
   const { store, cluster, clock, random } = scan;
+  let until: number | undefined;
   return {
     ...{ store, cluster, clock, random },
     maxEntities: MAX_ENTITIES,
     leases: async () => (await session.readRetention([])).leases,
     async *entities(kind, isAffected) {
+      until ??= clock.now() + MAX_SAMPLE_MS;
       for await (const rows of sampleOf(kind, isAffected, session)) {
         for (let at = 0; at < rows.length; at += RECORDS_PER_READ) {
           const reads = rows.slice(at, at + RECORDS_PER_READ).map(async ({ key }) => {
@@ -77,6 +81,7 @@ export function sampledEvidence(scan: Scan, session: StoreSession): Evidence {
             return body ? { key, body } : [];
           });
           yield (await Promise.all(reads)).flat();
+          if (clock.now() >= until) return;
         }
       }
     },

@@ -12,7 +12,7 @@ import { brokenEntityOf } from './broken-entities.ts';
 import { DryRun } from './dry-run.ts';
 import type { Evidence } from './evidence.ts';
 import { compareFields, namesIn, unsuppliedOf } from './gained-fields.ts';
-import { type Outline, outlineOf } from './outline.ts';
+import { outlineOf } from './outline.ts';
 import { ServedCharts } from './served-charts.ts';
 
 const POLL_MS = 250;
@@ -80,14 +80,15 @@ export class Deployment {
 
   async #brokenEntity(evidence: Evidence): Promise<Refusal | null> {
     const { predecessors, rolledBack } = this.#charts;
-    const brokenSince = (before: Outline) => brokenEntityOf(this.#kind, before, evidence);
     let broken = null;
     // A chart that is as good as one of the running charts starts, as a fix does beside a canary.
     for (const before of predecessors) {
-      broken = await brokenSince(before);
+      broken = await brokenEntityOf(this.#kind, before, evidence);
       if (broken === null) break;
     }
-    if (rolledBack) broken ??= await brokenSince(rolledBack);
+    // Entities of lower versions have never run with the chart that was rolled back.
+    if (rolledBack)
+      broken ??= await brokenEntityOf(this.#kind, rolledBack, evidence, rolledBack.version);
     if (broken === null) return null;
     const text = `the machine of '${this.#kind.name}' would break the entity ${preview(broken.key)}, because ${broken.fault}`;
     return refusal(broken.key, text, broken.remedy);

@@ -1,7 +1,10 @@
 /** A starting node refuses a machine that would break stored entities, and `check` agrees. */
 import { describe, expect, test } from 'vitest';
-import type { AnyStateMachine } from 'xstate';
+import { type AnyStateMachine, assign } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
+import { definitionOf } from '../../../src/durable/kind.ts';
+import { compareFields } from '../../../src/durable/versions/gained-fields.ts';
+import { outlineOf } from '../../../src/durable/versions/outline.ts';
 import { sequence, step } from '../../../src/machine.ts';
 import type { LooseKind } from './deploy.ts';
 import { orders, rollout } from './rollout.ts';
@@ -63,6 +66,30 @@ describe('a lost name', () => {
     expect(await cluster.start('n2', next)).toMatch(GONE);
   });
 
+  test('starts if an entity waits for a delay that a rollback has already removed from its state', async () => {
+    const after = { remindIn: 'over' };
+    const chart = (open: object, options = {}) =>
+      orders({ open, paid: { after }, over: done }, { delays: { remindIn: 600_000 }, ...options });
+    const cluster = await rollout(chart({}));
+    await cluster.deploy(chart({ after }));
+    await cluster.add('a');
+    await cluster.deploy(chart({}));
+    const migrate = { 1: { context: (old: Amount) => old } };
+    expect(await cluster.start('n2', chart({}, { version: 2, migrate }))).toBe('starts');
+  });
+
+  test('is sought for only 15 s in a slow store', async () => {
+    const store = { latencyMs: { min: 200, max: 200 } };
+    const cluster = await rollout(waitingIn('open'), { store });
+    const keys = Array.from({ length: 4_000 }, (_, at) => `crowd-${at}`);
+    await cluster.wait(Promise.all(keys.map((key) => cluster.on().create(key, {}))));
+    await cluster.stop('n1');
+    const migrate = { 1: { states: { open: 'unpaid' } } };
+    const began = cluster.sim.clock.now();
+    expect(await cluster.start('n2', waitingIn('unpaid', { version: 2, migrate }))).toBe('starts');
+    expect(cluster.sim.clock.now() - began).toBeLessThan(25_000);
+  });
+
   test('starts if its entities have finished', async () => {
     const cluster = await rollout(waitingIn('open'));
     await cluster.add('a', 'pay');
@@ -119,6 +146,31 @@ describe('two steps that have changed places', () => {
     await cluster.add('a');
     expect((await cluster.check(orders(shipFirst, { actors }))).findings).toEqual([]);
     expect(await cluster.start('n2', orders(shipFirst, { actors }))).toBe('starts');
+  });
+
+  test('start if only a version that was rolled back, and has no entity, had the other order', async () => {
+    const second = { actors, version: 2, migrate: { 1: {} } };
+    const cluster = await rollout(orders(chargeFirst, { actors }));
+    await cluster.deploy(orders(shipFirst, second));
+    await cluster.deploy(orders(chargeFirst, { actors, migrate: { 2: {} } }));
+    await cluster.add('a');
+    expect(await cluster.start('n2', orders(chargeFirst, second))).toBe('starts');
+  });
+
+  test('are refused in a child machine, unless a migration moves the child into them', async () => {
+    const parent = (states: object, options = {}) => {
+      const worker = orders(states, { actors }).machine;
+      return orders({ working: { invoke: { src: 'worker' } } }, { actors: { worker }, ...options });
+    };
+    const newOrder = { ship2: calling('ship', 'charge2'), charge2: calling('charge', 'over') };
+    const cluster = await rollout(parent({ ...newOrder, ...chargeFirst }));
+    await cluster.add('a');
+    const states = { ship2: 'shipping', charge2: 'charging' };
+    const migrate = { 1: { children: { worker: { states } } } };
+    expect(await cluster.deploy(parent(shipFirst, { version: 2, migrate }))).toBe('starts');
+    await cluster.add('b');
+    const swapped = parent(chargeFirst, { version: 2, migrate });
+    expect(await cluster.start('n2', swapped)).toContain('have changed places');
   });
 
   test('start if they lie on a loop, which has no order', async () => {
@@ -200,6 +252,31 @@ describe('a version that was rolled back', () => {
     ).toBe('starts');
   });
 
+  const REFUSED = expect.stringContaining('was rolled back');
+  test.for([
+    ['e=>({amount:Math.min(e.amount,t,9)})', 'e=>({amount:Math.min(e.amount,n,9)})', 'starts'],
+    ['e=>{let t={...e};return t.amount++,t}', 'n=>{let r={...n};return r.amount++,r}', 'starts'],
+    ['e=>({...e,a:!1,b:void 0})', '(old) => ({ ...old, a: false, b: undefined })', 'starts'],
+    ['({amount:e})=>({amount:e})', '({ amount }) => ({ amount })', 'starts'],
+    ['(old) => ({ ...old, vip: true })', '(old) => ({ ...old, vip: false })', REFUSED],
+  ] as const)('compares the builds %s and %s', async ([one, other, verdict]) => {
+    const built = (code: string) => second(new Function('t', 'n', `return ${code}`)(1, 1));
+    const cluster = await rollout(waitingIn('open', { config: { context } }));
+    await cluster.deploy(built(one));
+    await cluster.add('a');
+    await cluster.deploy(first);
+    expect(await cluster.start('n2', built(other))).toEqual(verdict);
+  });
+
+  test('may delete its migration, if an old node was merely the last to start', async () => {
+    const cluster = await rollout(inCents);
+    await cluster.add('a');
+    await cluster.start('n2', waitingIn('open', { config: { context } }));
+    await cluster.stop('n2');
+    const without = waitingIn('open', { config: { context }, version: 2 });
+    expect(await cluster.deploy(without)).toBe('starts');
+  });
+
   test('is refused with another migration, by `check` too, until `migrate` has rewritten its entities', async () => {
     const cluster = await rolledBack();
     const text =
@@ -234,6 +311,27 @@ describe('a new field', () => {
     expect(await cluster.deploy(cards(context, { 'limits.daily': 500 }))).toBe('starts');
     const snapshot = await cluster.wait(cluster.on().get('a').snapshot());
     expect(snapshot).toHaveProperty('context', { limits: { single: 100, daily: 500 } });
+  });
+
+  test('inside an object is filled in, also if `ifMissing` lists that object after it', async () => {
+    const cluster = await rollout(cards({ plan: 'pro' }));
+    await cluster.add('a');
+    const context = { plan: 'pro', limits: { single: 1, daily: 1 } };
+    await cluster.deploy(cards(context, { 'limits.daily': 500, limits: { single: 100 } }));
+    const snapshot = await cluster.wait(cluster.on().get('a').snapshot());
+    expect(snapshot).toHaveProperty('context', {
+      plan: 'pro',
+      limits: { single: 100, daily: 500 },
+    });
+  });
+
+  test('inside an object is not watched if the running machine is unknown, as that of 2.0.0 is', () => {
+    const before = definitionOf(cards({ limits: { single: 1 } }));
+    const after = definitionOf(cards({ limits: { single: 1, daily: 1 } }));
+    const { names } = compareFields(before, {}, []);
+    const { gained } = compareFields(after, names, [outlineOf(before)]);
+    expect(gained).toMatchObject([{ name: 'limits.daily' }]);
+    expect(compareFields(after, names, []).gained).toEqual([]);
   });
 
   test.for([
@@ -272,6 +370,14 @@ describe('a new part of a sequence', () => {
     expect(await cluster.start('n2', jobs(mailing, 1))).toBe('starts');
   });
 
+  test('with `ifPassed` is refused if it moves behind a sleeping job that has run it', async () => {
+    const mail = ['mail', () => {}, { ifPassed: undefined }] as const;
+    const cluster = await rollout(jobs(charging.step(...mail).sleep('rest', 600_000)));
+    await cluster.add('a');
+    const moved = jobs(charging.sleep('rest', 600_000).step(...mail), 1);
+    expect(await cluster.start('n2', moved)).toContain('running `mail` a second time');
+  });
+
   test('starts beside the lease of a killed node', async () => {
     const cluster = await rollout(jobs(charging));
     cluster.sim.kill('n1');
@@ -304,6 +410,30 @@ describe('a new feed', () => {
       expect([paid.size, cluster.troubles]).toEqual([16, []]);
     },
   );
+
+  test('gets no more entries if it is dropped as soon as the last node that declares it has stopped', async () => {
+    const actions = assign({ count: ({ context }) => context.count + 1 });
+    const counting = (options: object) =>
+      orders(
+        { open: { on: { add: { actions } } } },
+        { config: { context: { count: 0 } }, ...options },
+      );
+    const cluster = await rollout(counting({ feeds: ['sales'] }));
+    const keys = [...'abcdefghijkl'];
+    for (const key of keys) await cluster.add(key);
+    for (const name of ['n2', 'n3']) {
+      await cluster.start(name, counting({ minorVersion: 1 }));
+      await cluster.sim.advance(600);
+    }
+    await cluster.sim.advance(8_000);
+    await cluster.stop('n1');
+    const drop = () => cluster.wait(cluster.on('n2').dropFeed('sales'));
+    await drop();
+    await cluster.wait(
+      Promise.all(keys.map((key) => cluster.on('n2').get(key).ask({ type: 'add' }))),
+    );
+    expect(await drop()).toBe(0);
+  });
 
   test('does not keep a node from starting beside a paused one', async () => {
     const cluster = await rollout(selling([]));

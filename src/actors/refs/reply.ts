@@ -106,10 +106,14 @@ export function targetOf(action: object, args: Args<unknown, unknown>): unknown 
 }
 
 /** Computes a `reply` now, and returns a function that sends it. Null for any other action. */
-export function replyOf(action: object, args: Args<unknown, unknown>): (() => void) | null {
+export function replyOf(
+  action: object,
+  args: Args<unknown, unknown>,
+  keep = (value: unknown) => value,
+): (() => void) | null {
   const answer = answerOf(action);
   const target = answer && targetOf(action, args);
   if (!answer || !(target instanceof ActorRefBase) || !isTarget(target)) return null;
-  const value = answer(args);
+  const value = keep(answer(args));
   return () => sendTo(target, value);
 }

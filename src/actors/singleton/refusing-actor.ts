@@ -10,6 +10,7 @@ import type {
   EventObject,
   ExecutableActionObject,
 } from 'xstate';
+import { copyOfMessage } from '../../codec/copy.ts';
 import { replaceLogic } from '../../xstate/actors.ts';
 import { extended } from '../../xstate/machine-rules.ts';
 import { resetSystemIds } from '../../xstate/systems.ts';
@@ -89,7 +90,8 @@ export class RefusingActor extends LogicActor {
 
   /** Other actions run at once, as in XState, because a later `assign` may depend on them. */
   #execute(action: ExecutableActionObject, scope: AnyActorScope): void {
-    const send = action.exec && replyOf(action.exec, action.info);
+    // A later action may change the value of a reply in place, so a copy is held back.
+    const send = action.exec && replyOf(action.exec, action.info, copyOfMessage);
     if (send) this.#replies.push(send);
     else scope.actionExecutor(action);
   }

@@ -98,6 +98,13 @@ test('an assign sees what an earlier action of its transition has done', async (
   expect(await ask('go')).toBe(7);
 });
 
+test('a reply is not changed by a later assign that empties its list in place', async () => {
+  const batch = reply(({ context }: { context: { batch: string[] } }) => context.batch);
+  const take = assign({ taken: ({ context }) => context.batch.splice(0) });
+  const { ask } = await invoices({ actions: [assign({ batch: ['a'] }), batch, take] });
+  expect(await ask('go')).toEqual(['a']);
+});
+
 test.each([
   ['its child fails', { actions: [spawnChild('broken', { id: 'broken' }), answer] }, true],
   ['a delayed event throws', { actions: [raise({ type: 'bad' }, { delay: 5 }), answer] }, true],

@@ -18,6 +18,19 @@ test('a log hides the values of secret environment variables, and keeps those of
     });
 });
 
+test('a log keeps ordinary words that are also the default passwords of the environment', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('POSTGRES_PASSWORD', 'postgres');
+  vi.stubEnv('DB_PASSWORD', 'password');
+  vi.stubEnv('MAIL_API_KEY', 'made-up-5678');
+  const error = new Error('password authentication failed for user postgres with made-up-5678');
+  await expect
+    .poll(() => logged(error), { timeout: 5_000 })
+    .toMatchObject({
+      error: { message: 'password authentication failed for user postgres with [hidden]' },
+    });
+});
+
 test('a log hides a secret field that `toJSON` shows without its name', () => {
   class Login {
     user = 'shop';

@@ -143,10 +143,26 @@ test('an attempt that sorts its input and adds to it before it throws is retried
   ]);
 });
 
+test('an attempt that removes an item is noticed, without a search of the graph that it has added', async () => {
+  let reads = 0;
+  const added = {
+    get part() {
+      reads += 1;
+      return {};
+    },
+  };
+  const { site, kind } = await mailer(({ input }) => {
+    Object.assign(input, { added }).list.pop();
+    throw new Error('503');
+  });
+  expect((await site.snapshot(kind, 'j')).halted).toContain('(input.list)');
+  expect(reads).toBe(0);
+});
+
 test('an item that an assign removes from the input of a running step is not put back', async () => {
   const failure = Promise.withResolvers<void>();
   const machine = machineWith(
-    { send: step(() => failure.promise) },
+    { send: step(() => failure.promise, { retries: 0 }) },
     {
       context: { list: [] },
       initial: 'idle',
@@ -173,3 +189,37 @@ test('an item that an assign removes from the input of a running step is not put
   await site.sim.advance(1_000);
   expect(await site.snapshot(kind, 'o')).toMatchObject({ value: 'idle', context: { list: ['a'] } });
 });
+
+test.for(['fails', 'is interrupted by a deploy'])(
+  'if an assign has removed an item from the input of an attempt that %s, the next attempt gets the rest',
+  async (end) => {
+    const [seen, failure] = [[] as string[], Promise.withResolvers<void>()];
+    const send = step<void, string[]>(async ({ input }) => {
+      if (seen.push(input.join()) === 1) await failure.promise;
+    });
+    const input = ({ context }: { context: Lists }) => context.list;
+    const machine = machineWith(
+      { send },
+      {
+        context: { list: ['a', 'b'] },
+        initial: 'idle',
+        states: {
+          idle: { on: { send: 'sending' } },
+          sending: { invoke: { id: 'send', src: 'send', input } },
+        },
+        on: { drop: { actions: assign({ last: ({ context }) => context.list.pop() }) } },
+      },
+    );
+    const kind = defineKind({ name: 'orders', machine });
+    const site = await KindNode.start([kind]);
+    await site.create(kind, 'o');
+    for (const type of ['send', 'drop']) await site.run(site.of(kind).get('o').ask({ type }));
+    if (end === 'fails') failure.reject(new Error('503'));
+    else {
+      await site.sim.settle(site.sim.node('n1').cluster.stop());
+      await site.crash();
+    }
+    await site.sim.advance(60_000);
+    expect(seen).toEqual(['a,b', 'a']);
+  },
+);

@@ -78,7 +78,7 @@ async function serveTable(
     })),
     invoke: [
       ...(isSecond ? [{ src: 'metrics' }] : []),
-      { src: 'prices', onError: { actions: 'log' } },
+      { src: 'prices', onError: { actions: () => {} } },
       { id: 'score', src: 'score', onSnapshot: { actions: isSecond ? mirror : [] } },
     ],
     after: { 3600000: {}, ...(isSecond && { 1: { actions: assign({ score: -1 }) } }) },

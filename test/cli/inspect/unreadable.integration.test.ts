@@ -78,7 +78,8 @@ test('`doctor` reports a removed state only once the rolling deploy has finished
   const old = entities(cluster, defineKind({ name: 'orders', machine: flat('open') }));
   const next = await LocalNode.start({ nodeName: 'b', store, seeds: [id] });
   const kind = defineKind({ name: 'orders', machine: flat('unpaid'), minorVersion: 1 });
-  await Promise.all([old.started, entities(next.cluster, kind).started]);
+  const served = entities(next.cluster, kind, { ifIncompatible: 'serve' });
+  await Promise.all([old.started, served.started]);
   const doctor = async () => (await cli('doctor')).lines.join();
   await expect.poll(async () => (await cli('show', 'orders/1')).lines[1]).toMatch(/^unreadable/);
   expect(await doctor()).not.toContain('no longer has');

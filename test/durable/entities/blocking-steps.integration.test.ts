@@ -85,7 +85,7 @@ test.for([
   [6, 6, 2, 30],
   [6, 60, 6, 120],
   // This takes five or six runs, depending on the random numbers of the simulated network.
-  [10, 20, 6, 40],
+  [10, 20, 5, 40],
   [2, 400, 2, 600],
 ] as const)(
   'on %i nodes, a step that blocks the event loop for %i s needs %i runs; the next job then runs once, with leases of %i s',

@@ -145,8 +145,8 @@ describe('short jobs keep their share of a limit while long jobs keep arriving,'
     await add('exports', 11);
     await feed('mails', 40, 3);
     await add('mails', 100);
-    const waitsMs = await feed('mails', 40, 15);
-    expect(waitsMs.length).toBeGreaterThan(820);
+    const waitsMs = await feed('mails', 40, 20);
+    expect(waitsMs.length).toBeGreaterThan(1_020);
     expect(Math.max(...waitsMs.slice(-40))).toBeLessThan(1_500);
   });
 

@@ -260,9 +260,10 @@ test('after a step was renamed, a rollback with the reverse migration finishes a
   });
 });
 
-test('without a higher `minorVersion`, old nodes finish new jobs without an appended part', async () => {
+test('without a higher `minorVersion`, an appended part is refused beside old nodes', async () => {
   const shop = new CallRecorder();
   const after = [shop.kind(['pay', 'audit', 'ship', 'MAIL'])] as const;
-  const { addedInDeploy } = await deployAndRollBack(shop, { after, waitsIn: [] });
-  expect(addedInDeploy).toBe('pay audit ship | pay audit ship MAIL');
+  await expect(deployAndRollBack(shop, { after, waitsIn: [] })).rejects.toThrow(
+    "without the new part 'mail': give the kind minorVersion: 1",
+  );
 });

@@ -494,7 +494,7 @@ describePostgres('`chartmesh move`, which moves a kind to another database:', ()
       expect(await called).toMatchObject({ code: 0 });
       expect((await to.session.readRetention(['orders', 'orders/fields'])).rows).toMatchObject([
         { body: '{}', historyMs: 9e9 },
-        { body: '{"fields":{"":["cents"]}}' },
+        { body: expect.stringContaining('{"fields":{"":["cents"],"#hashes":["') },
       ]);
     },
   );

@@ -35,13 +35,18 @@ const consuming: Fake = ({ input, attempt }) => {
   if (attempt === 1) throw new Error('503');
   return `item ${item}`;
 };
+const reversing: Fake = ({ input, attempt }) => {
+  if (attempt > 1) return `item ${input.items[0]}`;
+  input.items.reverse();
+  throw new Error('503');
+};
 const note = assign<MachineContext, AnyEventObject, undefined, AnyEventObject, ProvidedActor>(
   ({ context, event }) => ({
     log: `${context.log}${event.output ?? 'deadline'};`,
   }),
 );
 const CASES = [
-  [consuming, 'item 2'],
+  [reversing, 'item 3'],
   [() => new URL('file:///report'), 'file:///report'],
 ] as const;
 
@@ -81,6 +86,11 @@ describe.for(['quick', 'full'] as const)('the %s engine', (engine) => {
       expect(verdict).toMatchObject({ endings: [expect.stringContaining(`value: '${value}'`)] });
     },
   );
+
+  test('does not retry an attempt that has removed items from its input', async () => {
+    const { verdict } = await outcomeOn(engine, scenarioOf(consuming), ['jobs/j'], { faults: 0 });
+    expect(verdict).toMatchObject({ halts: ['jobs/j in work'] });
+  });
 });
 
 test.for([{ concurrency: 1 }, { minDelayMs: 0 }])(

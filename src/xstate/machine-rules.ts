@@ -23,7 +23,7 @@ const restorables = new WeakMap<AnyActorLogic, AnyActorLogic>();
  *
  * @throws InvalidArgumentError for a mistake in the machine's definition
  */
-export function withRules<TLogic extends AnyActorLogic>(logic: TLogic, name?: string): TLogic {
+function withRules<TLogic extends AnyActorLogic>(logic: TLogic, name?: string): TLogic {
   if (!wrappers.has(logic)) wrappers.set(logic, extended(logic, rulesOf(logic, name)));
   return wrappers.get(logic) as TLogic;
 }

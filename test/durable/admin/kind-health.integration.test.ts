@@ -8,7 +8,12 @@ test('an incompatible entity is listed as unreadable, before and after it wakes'
     throw new Error('no currency');
   };
   const site = await EntityNodes.start(({ lives }) => [
-    { name: 'orders', machine: list, ...(lives > 1 && { version: 2, migrate: { 1: fail } }) },
+    {
+      name: 'orders',
+      machine: list,
+      ifIncompatible: 'serve',
+      ...(lives > 1 && { version: 2, migrate: { 1: fail } }),
+    },
   ]);
   await tell(site, 'a', 'add');
   await site.crash('n1', 10_000);
@@ -27,12 +32,12 @@ test('an incompatible entity is listed as unreadable, before and after it wakes'
 test('more than a thousand unreadable entities are reported once each, with one cause', async () => {
   const timed = createMachine({ on: { hold: {} }, after: { 20000: {} } });
   const site = await EntityNodes.start(({ lives }) => [
-    { name: 'orders', machine: timed, version: lives, idleMs: 1_000 },
+    { name: 'orders', machine: timed, version: lives, idleMs: 1_000, ifIncompatible: 'serve' },
   ]);
   for (const n of upTo(1_100)) site.get('orders', `o-${n}`).send({ type: 'hold' });
   await site.sim.advance(3_000);
   await site.crash('n1', 150_000);
-  expect(site.told).toHaveLength(1_100);
+  expect(site.told.filter((line) => line.includes(' orders/'))).toHaveLength(1_100);
   const trouble = { unreadable: 1_100, late: 0, causes: [{ count: 1_100 }] };
   expect(await readerOf(site).total()).toMatchObject({ trouble });
 });

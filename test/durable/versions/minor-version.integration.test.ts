@@ -115,7 +115,9 @@ test('`check` passes, and notes each part without which jobs are done, but not f
     .step('log', () => {})
     .done();
   expect(
-    await sim.settle(check(defineKind({ name: 'jobs', machine }), { store: sim.store })),
+    await sim.settle(
+      check(defineKind({ name: 'jobs', machine, minorVersion: 1 }), { store: sim.store }),
+    ),
   ).toMatchObject({
     ok: true,
     warnings: [],

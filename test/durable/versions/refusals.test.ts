@@ -3,8 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { type AnyStateMachine, assign } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { definitionOf } from '../../../src/durable/kind.ts';
+import type { Evidence } from '../../../src/durable/versions/evidence.ts';
 import { compareFields } from '../../../src/durable/versions/gained-fields.ts';
 import { outlineOf } from '../../../src/durable/versions/outline.ts';
+import { Deployment } from '../../../src/durable/versions/refusals.ts';
 import { sequence, step } from '../../../src/machine.ts';
 import type { LooseKind } from './deploy.ts';
 import { orders, rollout } from './rollout.ts';
@@ -376,6 +378,12 @@ describe('a new part of a sequence', () => {
     await cluster.add('a');
     const moved = jobs(charging.sleep('rest', 600_000).step(...mail), 1);
     expect(await cluster.start('n2', moved)).toContain('running `mail` a second time');
+  });
+
+  test('starts beside a node of 2.0.0, whose parts are unknown, without reading the store', async () => {
+    const lease = { life: 1, beat: 1, hasEnded: false, serves: [{ kind: 'orders', version: 1 }] };
+    const deployment = new Deployment(definitionOf(jobs(mailing)), null, [lease]);
+    expect(await deployment.refusals({} as Evidence)).toEqual([]);
   });
 
   test('starts beside the lease of a killed node', async () => {

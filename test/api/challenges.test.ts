@@ -140,6 +140,33 @@ describe('a second process with the id of a running node', () => {
     expect(await dial(newcomer, C)).toBe('busy');
   });
 
+  it('still accepts newcomers if it had a peer when it was refused', async () => {
+    const { world, clone, newcomer, dial } = await refusedClone();
+    const friend = world.node('10.0.0.5');
+    await world.start(friend, { nodeName: 'e', host: '10.0.0.5', clusterSecret });
+    expect([await dial(clone, '10.0.0.5'), await dial(clone, A)]).toEqual([
+      'connected',
+      'name_conflict',
+    ]);
+    expect(await dial(newcomer, C)).toBe('connected');
+  });
+
+  it('does not make the first process refuse newcomers if the two meet', async () => {
+    const world = virtualWorld();
+    const [first, clone, newcomer] = [world.node(B), world.node(C), world.node(A)];
+    await world.start(first, { nodeName: 'b', host: B, clusterSecret });
+    await world.start(clone, { nodeName: 'b', host: C, advertiseHost: B, clusterSecret });
+    await world.start(newcomer, { host: A, clusterSecret });
+    const refused = first.cluster.connect(`${C}:4369`).catch(({ reason }) => reason);
+    await world.advance(1_000);
+    const joined = newcomer.cluster.connect(`${B}:4369`).then(
+      () => 'connected',
+      ({ reason }) => reason,
+    );
+    await world.advance(15_000);
+    expect([await refused, await joined]).toEqual(['name_conflict', 'connected']);
+  });
+
   it('accepts peers again once it is no longer refused', async () => {
     const { world, newcomer, dial } = await refusedClone();
     await world.advance(60_000);

@@ -1,7 +1,9 @@
 /** A proxy holds a request up until the page has given up on it, and has sent another event. */
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { defineKind } from '../../src/durable/index.ts';
+import { LiveKind } from '../../src/durable/live.ts';
+import { EntityError } from '../../src/errors/durable.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 import { expose, web } from '../../src/web/index.ts';
 import { ENGINES, type Engine, serve } from '../web/engines.ts';
@@ -24,6 +26,7 @@ async function afterTimeout(engine: Engine, options: { once?: string } = {}) {
   await expect(shop.settle(first)).rejects.toMatchObject({ reason: 'timeout', delivered: 'maybe' });
   return {
     shop,
+    client,
     requests,
     ask: (text: string) => shop.settle(order().ask(note(text))),
     release: () => shop.answerTo(requests[0] as Request),
@@ -49,6 +52,14 @@ describe.each(ENGINES)('an event for %s that has timed out', (engine) => {
     const { ask, release } = await afterTimeout(engine, { once: 'mine' });
     await ask('second');
     expect(await release()).toMatchObject({ status: 200 });
+  });
+
+  test('is still revoked after an event for another key has succeeded', async () => {
+    const { shop, client, ask, release } = await afterTimeout(engine);
+    await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
+    await shop.settle(client.entity('orders', 'o-2').ask(note('other')));
+    await ask('second');
+    expect(await release()).toMatchObject({ error: { reason: 'once_conflict' } });
   });
 
   test('is named only until a later event has succeeded', async () => {
@@ -104,5 +115,14 @@ test('an entity still refuses an abandoned event after its nodes have crashed', 
   shop.crash('n1');
   shop.crash('n2');
   await shop.sim.advance(60_000);
+  expect(await release()).toMatchObject({ error: { reason: 'once_conflict' } });
+});
+
+test('if a revocation times out, the next event waits until it has been repeated', async () => {
+  const { ask, release } = await afterTimeout('entities');
+  const spy = vi.spyOn(LiveKind.prototype, 'ask');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockRejectedValueOnce(new EntityError('orders/o-1', 'timeout', 'maybe'));
+  await ask('second');
   expect(await release()).toMatchObject({ error: { reason: 'once_conflict' } });
 });

@@ -62,3 +62,15 @@ test('a stream for a second user fails as `other_caller` until `reconnect` is ca
   await shop.sim.advance(1_000);
   expect(seen).toEqual([undefined, 0]);
 });
+
+test('another user may subscribe once the last subscriber has left', async () => {
+  const { shop, login, order } = await openShared();
+  const subscription = order().subscribe();
+  await shop.sim.advance(1_000);
+  subscription.unsubscribe();
+  await shop.sim.advance(60_000);
+  login.user = 'clerk';
+  const seen = changes(order(), ({ context }) => context?.reviews);
+  await shop.sim.advance(1_000);
+  expect(seen.at(-1)).toBe(0);
+});

@@ -25,7 +25,7 @@ test('a log keeps ordinary words that are also the default passwords of the envi
   vi.stubEnv('MAIL_API_KEY', 'made-up-5678');
   const error = new Error('password authentication failed for user postgres with made-up-5678');
   await expect
-    .poll(() => logged(error), { timeout: 5_000 })
+    .poll(() => logged(error))
     .toMatchObject({
       error: { message: 'password authentication failed for user postgres with [hidden]' },
     });

@@ -52,18 +52,24 @@ export class Deployment {
 
   /** @throws StoreError */
   async refusals(evidence: Evidence): Promise<readonly Refusal[]> {
-    const fields = await unsuppliedOf(this.#kind, this.#fields.gained, evidence);
+    const fields = await this.missingFields(evidence);
     const reused = await this.#reusedVersion(evidence);
     // A chart that has served before is a rollback, which must start whatever it leaves behind.
     const changed = this.#charts.hasServed
       ? null
       : ((await this.#brokenEntity(evidence)) ?? (await this.#newPart(evidence)));
-    return [
-      ...fields.map(({ name, text, remedy }): Refusal => {
-        return { reason: 'missing_field', name, text, remedy };
-      }),
-      ...[reused, changed].filter((each) => each !== null),
-    ];
+    return [...fields, reused, changed].filter((each) => each !== null);
+  }
+
+  /** @throws StoreError */
+  async missingFields(evidence: Evidence): Promise<readonly Refusal[]> {
+    const fields = await unsuppliedOf(this.#kind, this.#fields.gained, evidence);
+    return fields.map(({ name, text, remedy }) => ({
+      reason: 'missing_field',
+      name,
+      text,
+      remedy,
+    }));
   }
 
   async #reusedVersion(evidence: Evidence): Promise<Refusal | null> {

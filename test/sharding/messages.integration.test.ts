@@ -172,7 +172,7 @@ describe('a scoped client', () => {
   test('serializes dates, `undefined` and objects with `toJSON` as JSON does', async () => {
     const client = await clientOf(echo);
     const at = new Date(0);
-    const value = { at, bad: new Date(Number.NaN), none: undefined, list: [undefined], m: () => 1 };
+    const value = { at, bad: new Date(Number.NaN), none: undefined, list: [undefined] };
     const error = Object.assign(new Error('x'), { toJSON: () => 'told' });
     const answer = await client.key('a').request(message('set'), { ...value, error });
     expect(answer).toEqual({

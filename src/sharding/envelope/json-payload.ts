@@ -128,7 +128,9 @@ function lossInItems(items: readonly unknown[]): string | null {
 
 function lossInFields(record: object, names: readonly string[]): string | null {
   for (const name of names) {
-    const loss = lossIn(Reflect.get(record, name));
+    const field = Reflect.get(record, name);
+    // A client calls a payload's method `validate`, which is not meant to be sent.
+    const loss = name === 'validate' && typeof field === 'function' ? null : lossIn(field);
     if (loss !== null) return stepTo(name) + loss;
   }
   return null;

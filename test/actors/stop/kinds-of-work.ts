@@ -110,7 +110,8 @@ export const KINDS: Record<string, Kind> = {
       return entities(each.cluster, kind, { store: sim.store });
     });
     await sim.advance(5_000);
-    return () => ['a', 'b', 'c', 'd'].map((key) => handles[0]?.create(key).catch(() => {}));
+    // There are enough keys that each node gets one, however the shards are divided.
+    return () => [...'abcdefghijkl'].map((key) => handles[0]?.create(key).catch(() => {}));
   },
   async stream({ sim, node, caller, note }) {
     async function* items() {

@@ -165,3 +165,10 @@ test('a careless change of the old version is refused beside a canary of a highe
   await cluster.start('n2', inState('open', { version: 2, migrate: { 1: {} } }));
   expect(await cluster.start('n3', inState('unpaid'))).toContain("the state 'open'");
 });
+
+test('a migration may be corrected while its version has not been rolled back', async () => {
+  const second = (migration: object) => inState('open', { version: 2, migrate: { 1: migration } });
+  const cluster = await rollout(second(copying));
+  await cluster.add('a');
+  expect(await cluster.start('n2', second({ context: () => ({ cents: 0 }) }))).toBe('starts');
+});

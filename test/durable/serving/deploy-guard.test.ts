@@ -31,7 +31,8 @@ test('a store that fails during the check is reported, and tried again', async (
   const { session, reports, admit } = await guarded();
   const read = session.readRetention.bind(session);
   const failure = new StoreError('memory', 'unreachable', 'undone');
-  session.readRetention = (kinds) => (reports.length < 2 ? Promise.reject(failure) : read(kinds));
+  let reads = 0;
+  session.readRetention = (kinds) => (++reads <= 2 ? Promise.reject(failure) : read(kinds));
   await admit('open');
   expect(reports).toEqual(['orders failed', 'orders failed again', 'orders recovered']);
 });

@@ -3,6 +3,8 @@
  * Unlike an exemption, that keeps all their checks. Empty these lists after a release.
  */
 
+const SERVES = "ifIncompatible: 'serve'";
+
 /** Each pair has a part of a released source file, and what replaces it. */
 const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
   ['PROTOCOL_VERSION: 1,', 'PROTOCOL_VERSION: 3,'],
@@ -15,6 +17,13 @@ const REPLACEMENTS: readonly (readonly [string | RegExp, string])[] = [
     '    limits: { ...LIMITS, ...limits },\n    table: new ActorTable(),',
     '    line: new WorkLine(clock), limits: { ...LIMITS, ...limits }, table: new ActorTable(),',
   ],
+  // Tests that deploy a broken machine on purpose pass `ifIncompatible`.
+  [
+    'entities(cluster, kind, { store }) as unknown',
+    `entities(cluster, kind, { store, ${SERVES} }) as unknown`,
+  ],
+  ['entities(cluster, served.kind);', `entities(cluster, served.kind, { ${SERVES} });`],
+  ['{ store: stores[kind.name] });', `{ store: stores[kind.name], ${SERVES} });`],
   // The internal report of a node always has these two lists.
   [
     'longLeases: [], unreachedSeeds',

@@ -47,7 +47,6 @@ it('`parseConfig` fills in the default of every omitted option', () => {
     collectGarbage: false,
     store: null,
     links: 'tcp',
-    hasCertificates: false,
     hasNameSuffix: false,
     lastPort: 4369,
     secretNames: [],

@@ -97,7 +97,7 @@ export const KIND_MUTANTS = [
     edits: [
       edit(
         'src/durable/entity/storage/transition-rows.ts',
-        'if (begun === undefined) return',
+        'if (begun === undefined && ofPeers.length === 0) return',
         'return',
       ),
     ],

@@ -182,8 +182,8 @@ export const SWARM_MUTANTS = [
     edits: [
       edit(
         'src/sharding/carriers/mesh.ts',
-        'await endpoint.findMembers();',
-        'for (let trip = 0; trip < 16; trip += 1) await endpoint.findMembers();',
+        'await Promise.all([endpoint.findMembers(),',
+        'for (let trip = 1; trip < 16; trip += 1) await endpoint.findMembers(); await Promise.all([endpoint.findMembers(),',
       ),
     ],
   },

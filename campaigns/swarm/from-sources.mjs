@@ -2,7 +2,7 @@
 export * as xstate from 'xstate';
 export { connect } from '../../src/client/index.ts';
 export { consoleHandler } from '../../src/console/index.ts';
-export { debounced, defineKind, entities, limits } from '../../src/durable/index.ts';
+export { check, debounced, defineKind, entities, limits } from '../../src/durable/index.ts';
 export * from '../../src/machine.ts';
 export { rooms } from '../../src/rooms/index.ts';
 export { createSimulation, seededRandom } from '../../src/testing/index.ts';

@@ -58,7 +58,8 @@ async function redeployed(machine: AnyStateMachine) {
   await entities(former.cluster, defineKind({ name: 'orders', machine: first })).create('a');
   await former.cluster.stop();
   const { cluster } = await LocalNode.start({ store });
-  await entities(cluster, defineKind({ name: 'orders', machine })).started;
+  await entities(cluster, defineKind({ name: 'orders', machine }), { ifIncompatible: 'serve' })
+    .started;
   return consoleOf(cluster);
 }
 

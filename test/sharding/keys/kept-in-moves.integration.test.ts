@@ -235,14 +235,14 @@ test('a singleton keeps its state although its next node freezes during the hand
   await (await offer('a', counter()))('add');
   const ask = await offer(
     'b',
-    counter({ after: { 100: {} }, on: { bad: { actions: () => fail('no table') } } }),
+    counter({ after: { 100: {} }, on: { bad: { actions: () => JSON.parse('no table') } } }),
   );
   sim.freeze('b');
   sim.clock.setTimeout(() => sim.thaw(), 3_000);
   await stop('a');
-  expect([await ask('add'), await ask('bad')]).toEqual([2, 'failed']);
+  expect([await ask('add'), await ask('bad'), await ask('add')]).toEqual([2, 'failed', 3]);
   expect(warnings).toEqual([expect.stringContaining('"clerk" has arrived without the delay 100')]);
-  expect(lines).toEqual([expect.stringMatching(/ACTOR_FAILED.*clerk.*no table/)]);
+  expect(lines).toEqual([expect.stringMatching(/clerk.*SyntaxError/)]);
 });
 
 test('`startEntity` warns once when it runs in a keyed actor, and not at all in a plain XState actor', async () => {

@@ -189,7 +189,8 @@ export class ConsoleServer {
       const call = { ...this.#shared, user, place, query, scene: await world.sceneFor(user) };
       if (route.isView) return jsonIfChanged(await this.#live(route, call), request);
       const result = await route.run(call, use.body);
-      if (route.method === 'POST') for (const cache of [world, blockers]) cache.expire();
+      const isAction = route.method === 'POST' && route.right !== null;
+      if (isAction) for (const cache of [world, blockers]) cache.expire();
       if (route.right !== null) this.#log.succeeded(use, result);
       return json(result);
     } catch (error) {
@@ -200,11 +201,12 @@ export class ConsoleServer {
 
   async #live(route: Route, call: RouteCall): Promise<Live<object>> {
     const title = this.#options.title ?? 'Console';
-    const frame = { ...frameOf(call), title, showsCommands: this.#showsCommands };
-    return route.run(call, undefined).then(
-      (view) => ({ frame, view }),
-      (error: unknown) => ({ frame, failure: failureOf(error, call.world.hide).error.message }),
+    const content = route.run(call, undefined).then(
+      (view) => ({ view }),
+      (error: unknown) => ({ failure: failureOf(error, call.world.hide).error.message }),
     );
+    const frame = { ...(await frameOf(call)), title, showsCommands: this.#showsCommands };
+    return { frame, ...(await content) };
   }
 }
 

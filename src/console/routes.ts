@@ -2,6 +2,7 @@
 
 import { pause, resume } from './actions/limits.ts';
 import {
+  fates,
   forgetMany,
   keys,
   letterIds,
@@ -68,6 +69,7 @@ export const ROUTES = {
   history: read(unquotedHistory),
   keys: read(keys),
   'letter-ids': read(letterIds),
+  fates: { ...read(fates), method: 'POST' },
   reveal: { ...read(reveal), right: 'reveal' },
   schedule: action('send', schedule),
   control: action('send', control),

@@ -38,6 +38,9 @@ export class Bulk {
   readonly #hide: HideError;
   readonly #failures = new FailureTally();
   #unmatched = 0;
+  #halted = 0;
+  /** The keys on which the action has had an effect, or whose entities have halted, by kind. */
+  readonly reachedKeys = new Map<string, string[]>();
 
   /** `ids` are the confirmed entities, as `kind/key`. The set is modified as they are handled. */
   constructor(ids: Set<string>, hide: HideError) {
@@ -55,12 +58,19 @@ export class Bulk {
     const actOn = async (key: string, matches: KeyCheck | undefined) => {
       try {
         if (matches && !(await matches(key))) this.#unmatched += 1;
-        else if (await act(key)) this.#counts.done += 1;
-        else this.#counts.noEffect += 1;
+        else if (!(await act(key))) this.#counts.noEffect += 1;
+        else {
+          this.#counts.done += 1;
+          this.reachedKeys.getOrInsert(kind, []).push(key);
+        }
       } catch (error) {
         // Each further entity would fail in the same way.
         if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
         this.#counts.failed += 1;
+        if (error instanceof EntityError && error.reason === 'halted') {
+          this.#halted += 1;
+          this.reachedKeys.getOrInsert(kind, []).push(key);
+        }
         this.#failures.add(kind, key, await this.#hide(unquotedText(causeOf(error), error), error));
       }
       onProgress?.();
@@ -86,8 +96,22 @@ export class Bulk {
     this.#unmatched += this.#left.size;
   }
 
+  /** The ids of the confirmed entities that have not been reached. */
+  get left(): ReadonlySet<string> {
+    return this.#left;
+  }
+
   get counts() {
     return { ...this.#counts, unmatched: this.#unmatched };
+  }
+
+  /**
+   * The counts of a retry. It fails if the entity halts before the reply, which is the same outcome
+   * as a later halt, and so counts as done.
+   */
+  get retryCounts() {
+    const { done, failed, ...others } = this.counts;
+    return { ...others, done: done + this.#halted, failed: failed - this.#halted };
   }
 
   result() {

@@ -1,6 +1,9 @@
 /** What the commands and the console tell an operator who retries or resolves one entity. */
+
 import { areConfirmed, callsAt, type SeenCall } from '../durable/record/halted-calls.ts';
+import { EntityError } from '../errors/durable.ts';
 import { namedSteps } from '../errors/steps.ts';
+import { fieldsOf } from '../fields.ts';
 import type { InstanceView, KeptOutputView, NoteView } from '../inventory/view.ts';
 import type { Handle } from './handles.ts';
 
@@ -87,4 +90,10 @@ export function interventionText({ at, step, error }: NoteView, by: string | nul
   const how = error === undefined ? 'with an output' : 'with an error';
   const what = step === undefined ? 'entity was retried' : `step ${step} was resolved ${how}`;
   return `${what}${by ? ` by ${by}` : ''} at ${new Date(at).toISOString()}`;
+}
+
+/** Whether `resolve` has failed because no `onError` takes the operator's error. */
+export function isUnhandled(failure: unknown, entered: string): boolean {
+  const hasThrown = EntityError.is(failure) && failure.reason === 'threw';
+  return hasThrown && String(fieldsOf(failure.cause).message ?? failure.cause).includes(entered);
 }

@@ -71,6 +71,6 @@ test("the console's resolve has no effect on a child that has started since the 
   await ship();
   expect(await resolve(first)).toHaveProperty('noEffect');
   expect(await value()).toBe('shipping');
-  expect(await resolve(await shownKey())).toEqual({});
+  expect(await resolve(await shownKey())).toEqual({ fate: 'wentOn' });
   expect(await value()).toBe('shipped');
 });

@@ -50,7 +50,7 @@ test('`resolve` refuses a wrong `--idempotency-key`, and names another step that
     code: 0,
     stdout: expect.stringMatching(/is resolved\nThe entity stays halted, .* the step "bob"/),
   });
-  expect((await resolve('bob')).stdout).toBe('the step bob of orders/o is resolved\n');
+  expect((await resolve('bob')).stdout).toBe('the step bob of orders/o is resolved\nIt went on.\n');
   expect([calls, await halted()]).toEqual([['ann', 'bob'], undefined]);
 });
 

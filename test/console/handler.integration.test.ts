@@ -42,6 +42,7 @@ describe('the read-only views of the console:', () => {
         title: `charges: 1 halted: ${FRAUD_ERROR}`,
         place: { ...charges, status: 'halted', cause: FRAUD_ERROR },
       },
+      { title: 'orders: 1 blocked', place: { machine: 'entity:orders', status: 'blocked' } },
     ]);
   });
 
@@ -316,7 +317,7 @@ describe('the actions of the console:', () => {
     expect(await repair('older')).toEqual({
       noEffect: 'The entity has changed since this plan was made, so it was left alone.',
     });
-    expect(await repair(plan.stamp)).toEqual({});
+    expect(await repair(plan.stamp)).toEqual({ fate: 'wentOn' });
     expect(await shop.charges.get('c').result()).toEqual({ isPaid: true });
   });
 

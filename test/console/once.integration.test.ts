@@ -55,7 +55,7 @@ test("the console's resolve names the `atMostOnce` step that remains unresolved,
     });
   }
   expect(calls).toEqual(['ann', 'bob']);
-  expect(await act('retry', { confirmed: callsToConfirm })).toEqual({});
+  expect(await act('retry', { confirmed: callsToConfirm })).toEqual({ fate: 'wentOn' });
   expect(calls).toEqual(['ann', 'bob', 'ann']);
   expect(await act('retry', {})).toEqual({
     noEffect: expect.stringMatching(/not halted now. Earlier, the entity was retried by \S+ at /),

@@ -117,6 +117,7 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   history: reads({ ...orders, key: 'blocked' }, { ...orders, key: 'paid' }),
   keys: reads({ ...charges, status: 'halted' }),
   'letter-ids': reads(orders),
+  fates: { right: null, requests: () => [{ place: charges, body: { keys: ['leaky'] } }] },
   reveal: { right: 'reveal', requests: () => [{ place: { ...orders, key: 'blocked' } }] },
   control: {
     right: 'send',

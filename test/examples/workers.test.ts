@@ -158,7 +158,7 @@ describe('the example', () => {
       await button('Retry 196 jobs').waitFor();
       await picture('dialog');
       await button('Retry 196 jobs').click();
-      await page.getByText('196 of 196 done').waitFor();
+      await page.getByText('196 of 196 retried').waitFor();
       await expect.poll(done, PATIENT).toBe(394);
       await failed(6).waitFor();
       type('bill');
@@ -243,7 +243,7 @@ describe('the example', () => {
       await button('Run 196 entities').waitFor();
       await picture('run-all-now');
       await confirm('Run 196 entities');
-      await page.getByText('196 of 196 done').waitFor();
+      await page.getByText('196 of 196 retried').waitFor();
       await reaches({ done: 394, cancelled: 394, failed: 12, resize: 0 });
       type('requests');
       await printed('197 for album1, 197 for album2, 197 for album3, 394 for album4.');

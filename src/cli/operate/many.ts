@@ -8,6 +8,7 @@ import { Bulk } from '../../operations/bulk.ts';
 import type { FailureGroup } from '../../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
+import { type FateCounts, failuresText, fatesText } from '../../support/fates.ts';
 import { counted } from '../../support/plurals.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -19,6 +20,7 @@ import { TroubleError } from '../selection/troubles.ts';
 import { readerFor } from '../selection/where.ts';
 import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
 import { ProgressLine } from '../terminal/progress.ts';
+import { fatesAfter } from './outcomes.ts';
 
 const MAX_NAMED = 20;
 
@@ -32,8 +34,8 @@ export interface Action {
    * filters.
    */
   readonly idleHint?: string | undefined;
-  /** A line that explains what "done" means, for an action that only starts further work. */
-  readonly done?: string | undefined;
+  /** True for an action that only starts further work, whose outcome is then reported too. */
+  readonly resumes?: boolean;
   /** How the command is repeated safely, if it takes more than running it again. */
   readonly again?: string;
   /** Leaves out the halted entities that the filters select. */
@@ -118,7 +120,8 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
     ...((await action.preview?.(selected)) ?? []),
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
-  const onProgress = () => line.show(tallyText(bulk.counts, action));
+  const onProgress = () => line.show(tallyText(bulk, action));
+  let fates: FateCounts = {};
   try {
     for (const kind of kinds) {
       const handle = handleOf(guest, kind);
@@ -133,13 +136,18 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
       await bulk.run({ ...acting, pages: pages() });
     }
     bulk.finish();
+    if (action.resumes) fates = await fatesAfter(call, bulk.reachedKeys);
   } finally {
     line.clear();
     const result = bulk.result();
-    const meaning = result.done > 0 && action.done ? [action.done] : [];
-    const details = [...result.causes.map(causeLine), ...(action.summary?.() ?? [])];
-    printer.say([tallyText(result, action), ...details, ...meaning], {
+    const details = [
+      ...result.causes.map((each) => causeLine(each, action)),
+      ...(action.summary?.() ?? []),
+    ];
+    const outcomes = fatesText(fates) === '' ? [] : [`  ${fatesText(fates)}`];
+    printer.say([tallyText(bulk, action), ...outcomes, ...details], {
       ...result,
+      ...(outcomes.length > 0 && { outcomes: fates }),
       ...action.facts?.(),
     });
   }
@@ -228,11 +236,11 @@ async function unfinishedLines({ reader, options }: Listing, states: StateCounts
     : [];
 }
 
-function tallyText(counts: Bulk['counts'], { idle }: Action): string {
-  const { matched, done, noEffect, failed, unmatched } = counts;
+function tallyText(bulk: Bulk, { idle, resumes }: Action): string {
+  const { matched, done, noEffect, failed, unmatched } = resumes ? bulk.retryCounts : bulk.counts;
   const others = { [idle]: noEffect, failed, 'no longer matched': unmatched };
   const parts = Object.entries(others).filter(([, count]) => count > 0);
-  const first = `${done.toLocaleString('en')} of ${entities(matched)} done`;
+  const first = `${done.toLocaleString('en')} of ${entities(matched)} ${resumes ? 'retried' : 'done'}`;
   return [first, ...parts.map(([what, count]) => counted(count, what, what))].join(', ');
 }
 
@@ -243,6 +251,6 @@ export function namingLines(ids: readonly string[], what: string): readonly stri
   return [`  ${ids.length.toLocaleString('en')} ${what}: ${names.join(', ')}`];
 }
 
-function causeLine({ cause, count, ids }: FailureGroup): string {
-  return `  ${counted(count, 'failed', 'failed')}: ${cause} (such as ${ids.join(', ')})`;
+function causeLine({ cause, count, ids }: FailureGroup, { resumes = false }: Action): string {
+  return `  ${failuresText(count, cause, resumes)} (such as ${ids.join(', ')})`;
 }

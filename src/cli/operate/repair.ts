@@ -19,6 +19,7 @@ import { jsonIn } from '../terminal/events.ts';
 import { NoEffectError, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { viewOf } from './interventions.ts';
+import { sayOutcome } from './outcomes.ts';
 import { noteWaitingCreation } from './waiting-creations.ts';
 
 /** A `RepairError` with a hint that names commands and flags. */
@@ -50,7 +51,7 @@ export const repair: Command = {
   takes: ['ENTITY', 'CHANGES'],
   own: ['input'],
   run: async (call) => {
-    const { guest, target, event: changes, options, printer } = call;
+    const { guest, target, event: changes, options } = call;
     if (!isPlain(changes))
       throw new UsageError('CHANGES must be a JSON object with the fields to set');
     const inputs = await inputsOf(call);
@@ -92,20 +93,13 @@ export const repair: Command = {
       return call.warn(new NoEffectError(`${target} has these values already`, hint));
     }
     const { differences, migration = [], invocations, moreEvents } = plan;
-    // The message does not promise success, because a restarted invocation may still fail later.
-    printer.say(
-      [
-        `${target} is changed, and its work has restarted`,
-        `It may halt again: see \`chartmesh show ${quoted(target)}\`.`,
-      ],
-      {
-        id: target,
-        differences,
-        ...(migration.length > 0 && { migration }),
-        invocations,
-        moreEvents,
-      },
-    );
+    await sayOutcome(call, `${target} is changed`, {
+      id: target,
+      differences,
+      ...(migration.length > 0 && { migration }),
+      invocations,
+      moreEvents,
+    });
   },
 };
 

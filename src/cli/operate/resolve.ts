@@ -18,6 +18,7 @@ import { jsonIn } from '../terminal/events.ts';
 import { NotFoundError, UsageError } from '../terminal/failures.ts';
 import { oneLine } from '../terminal/printer.ts';
 import { noteEarlierOperator } from './interventions.ts';
+import { sayOutcome } from './outcomes.ts';
 import { noteWaitingCreation } from './waiting-creations.ts';
 
 /**
@@ -63,7 +64,7 @@ async function resolveStep(call: Call): Promise<void> {
   const done = `the step ${step} of ${target} is resolved`;
   // The resolution is stored, so a failed read must not fail the command.
   const { halted: cause } = fieldsOf(await ref.snapshot(options).catch(() => undefined));
-  if (!isStillHalted(cause)) return printer.say([done], { entity: target, step });
+  if (!isStillHalted(cause)) return sayOutcome(call, done, { entity: target, step });
   const halted = (await hiding(call)).text(cause);
   printer.say([done, halted], { entity: target, step, halted });
 }

@@ -1,8 +1,6 @@
-/** Describes a retry after which the entity has halted or failed again. */
-import { isDeepStrictEqual } from 'node:util';
+/** Describes a retry after which the entity has halted again. */
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
-import { FAILED_STATE } from '../../inventory/failed-jobs.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import { attemptedCalls, callsToConfirm } from '../../operations/interventions.ts';
 import type { Outcome } from '../protocol/actions.ts';
@@ -21,12 +19,4 @@ export function haltedAgain(before: InstanceView, after: InstanceView): Outcome 
   // Claim that no step was called only if none has disappeared, because a missing step may have
   // been called and have succeeded.
   return now.length === earlier.length ? { noEffect: `No step was called. ${advice}` } : plain;
-}
-
-/**
- * The retry of a debounced key's job starts another job, and leaves this one as it was. So a job
- * has failed again only if its trace has changed.
- */
-export function hasFailedAgain(before: InstanceView, after: InstanceView): boolean {
-  return FAILED_STATE in after.states && !isDeepStrictEqual(before.trace, after.trace);
 }

@@ -4,15 +4,16 @@
  */
 import * as v from 'valibot';
 import { MAX_ROWS } from '../../inventory/instances.ts';
+import { fatesOf } from '../../operations/aftermath.ts';
 import { Bulk } from '../../operations/bulk.ts';
 import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
 import { SupersededJobs } from '../../operations/stale-keys.ts';
-import type { Batch, BatchResult } from '../protocol/actions.ts';
+import type { Batch, BatchResult, Fates } from '../protocol/actions.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { Row } from '../protocol/views.ts';
-import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
+import { type Call, chartOf, kindIn, observerOf, PATIENTLY } from '../views/call.ts';
 import { notingSecrets } from '../views/quoted.ts';
 import { listRows } from '../views/rows.ts';
 import { ForgetBody, RetryBody, SendBody } from './bodies.ts';
@@ -25,9 +26,12 @@ const MAX_PAGES = 5;
 /** How many entities of a batch are read to find kept outputs. */
 const MAX_SAMPLED = 20;
 
+const Keys = v.pipe(v.array(v.string()), v.maxLength(MAX_ROWS));
 const BatchBody = v.object({
   after: v.nullable(v.string()),
-  keys: v.pipe(v.array(v.string()), v.maxLength(MAX_ROWS)),
+  keys: Keys,
+  /** Set if the response to this batch was lost, so that it may have been carried out. */
+  isRepeat: v.optional(v.boolean()),
 });
 
 async function pageAt(call: Call, after: string | null) {
@@ -60,6 +64,7 @@ async function actOnBatch(
   call: Call,
   body: unknown,
   act: (handle: Handle, key: string) => Promise<boolean>,
+  resumes = false,
 ): Promise<BatchResult> {
   const batch = v.parse(BatchBody, body);
   const { kind, handle } = await kindIn(call);
@@ -87,15 +92,26 @@ async function actOnBatch(
     ...each,
     cause: each.cause.replace(/^unexpected: /, ''),
   }));
-  return { ...result, causes };
+  if (!resumes) return { ...result, causes };
+  // The lost request has resumed those that no longer match, so their outcomes count too.
+  const earlier = batch.isRepeat ? batch.keys.filter((key) => bulk.left.has(`${kind}/${key}`)) : [];
+  const resumed = [...(bulk.reachedKeys.get(kind) ?? []), ...earlier];
+  const unmatched = result.unmatched - earlier.length;
+  return { ...bulk.retryCounts, causes, done: resumed.length, unmatched, resumed };
+}
+
+/** Changes nothing. It is a POST only because the keys may not fit into a URL. */
+export async function fates(call: Call, body: unknown): Promise<Fates> {
+  const { keys: wanted } = v.parse(v.object({ keys: Keys }), body);
+  const found = await fatesOf(observerOf(call), (await kindIn(call)).kind, wanted);
+  return { fates: wanted.map((key) => found.get(key) ?? 'unknown') };
 }
 
 export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {
   const options = { ...v.parse(RetryBody, body), by: call.user.id };
   const jobs = new SupersededJobs();
-  const result = await actOnBatch(call, body, (handle, key) =>
-    jobs.skip(handle.retry(key, options)),
-  );
+  const retry = (handle: Handle, key: string) => jobs.skip(handle.retry(key, options));
+  const result = await actOnBatch(call, body, retry, true);
   return { ...result, ...(jobs.count > 0 && { superseded: jobs.count }) };
 }
 
@@ -103,7 +119,7 @@ export async function runManyNow(call: Call, body: unknown): Promise<BatchResult
   const options = { now: true, by: call.user.id };
   // Only this status is sure to leave out the halted entities, which `retry` would resume.
   const delayed = { ...call, place: { ...call.place, status: 'delayed' } };
-  return actOnBatch(delayed, body, (handle, key) => handle.retry(key, options));
+  return actOnBatch(delayed, body, (handle, key) => handle.retry(key, options), true);
 }
 
 export async function sendMany(call: Call, body: unknown): Promise<BatchResult> {

@@ -7,18 +7,20 @@ import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { EntityError } from '../../errors/durable.ts';
+import type { InstanceView } from '../../inventory/view.ts';
+import { settledFateOf } from '../../operations/aftermath.ts';
 import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
 import {
   callsToConfirm,
   interventionText,
+  isUnhandled,
   latestIntervention,
 } from '../../operations/interventions.ts';
-import { pause } from '../../support/timers.ts';
 import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
-import { type Call, entityIn, senderIn } from '../views/call.ts';
+import { type Call, entityIn, observerOf, senderIn } from '../views/call.ts';
 import { Fields, ForgetBody, RetryBody, SendBody, SentEvent } from './bodies.ts';
-import { haltedAgain, hasFailedAgain } from './halted-again.ts';
+import { haltedAgain } from './halted-again.ts';
 
 const GONE = { noEffect: 'The entity no longer exists.' };
 const UNCONFIRMED = {
@@ -28,8 +30,10 @@ const UNCONFIRMED = {
 
 const CONTINUES = 'The job has not ended: its step had begun, and continues with all its retries.';
 
-const FAILED_AGAIN = 'The job has resumed, and has failed again. Its page shows the new error.';
-const SETTLE_MS = 1_000;
+const FAILED_AGAIN = 'It has failed again. Its page shows the new error.';
+
+const UNHANDLED =
+  'The machine has no onError for this step, so it cannot continue after a failure. Retry the step, resolve it as succeeded, or send the entity an event.';
 
 const STALE = 'No step was called, since the entity has changed after you opened this dialog.';
 
@@ -63,27 +67,19 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
   } catch (error) {
     const after =
       view && EntityError.is(error) && error.reason === 'halted' && (await viewOf(call));
-    if (after && after.halted !== null) return haltedAgain(view, after);
+    if (after && after.halted !== null) return { fate: 'haltedAgain', ...haltedAgain(view, after) };
     throw error;
   }
-  const after = await settledView(call);
-  if (after && after.halted !== null) return haltedAgain(view ?? after, after);
-  return after && view && hasFailedAgain(view, after) ? { remark: FAILED_AGAIN } : {};
+  return aftermath(call, view);
 }
 
-/**
- * Reads the entity when its steps have ended, or after a second. `retry` resolves before a step is
- * called, so it cannot report a step that fails again at once.
- */
-async function settledView(call: Call) {
-  const { clock } = call.world;
-  const until = clock.now() + SETTLE_MS;
-  for (;;) {
-    const view = await viewOf(call);
-    const work = view?.halted === null ? view.invocations.flatMap(({ work = [] }) => work) : [];
-    if (work.every(({ status }) => status === 'paused') || clock.now() >= until) return view;
-    await pause(clock, SETTLE_MS / 10);
-  }
+/** Reports what has become of the entity, which `before` shows as it was before it was resumed. */
+async function aftermath(call: Call, before?: InstanceView): Promise<Outcome> {
+  const { kind, key } = await entityIn(call);
+  const fate = await settledFateOf(observerOf(call), kind, key);
+  if (fate === 'failedAgain') return { fate, remark: FAILED_AGAIN };
+  const after = fate === 'haltedAgain' ? await viewOf(call) : undefined;
+  return after?.halted ? { fate, ...haltedAgain(before ?? after, after) } : { fate };
 }
 
 /** Ends the backoff of the entity's steps. */
@@ -92,7 +88,7 @@ export async function runNow(call: Call): Promise<Outcome> {
   // `retry` would also resume a halted entity, whose error the user has not seen.
   if ((await viewOf(call))?.halted) return { noEffect: 'The entity has halted meanwhile.' };
   const hasEffect = await handle.retry(key, { now: true, by: call.user.id });
-  return hasEffect ? {} : { noEffect: 'No step of the entity is in a backoff now.' };
+  return hasEffect ? aftermath(call) : { noEffect: 'No step of the entity is in a backoff now.' };
 }
 
 /** Undefined if the entity is missing or cannot be read now. The action reports that itself. */
@@ -133,13 +129,18 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   }
   const outcome = error === undefined ? { output } : { error };
   const options = { by: call.user.id, idempotencyKey: idempotencyKey ?? undefined };
-  await handle.resolve(key, step, outcome, options);
+  try {
+    await handle.resolve(key, step, outcome, options);
+  } catch (failure) {
+    if (error === undefined || !isUnhandled(failure, error)) throw failure;
+    return { noEffect: UNHANDLED };
+  }
   // The resolution is stored, so a failed read must not fail the action.
   const after = await handle
     .get(key)
     .snapshot()
     .catch(() => undefined);
-  return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : {};
+  return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : aftermath(call);
 }
 
 /** Whether the step's current call is the one that the user has seen. */
@@ -200,9 +201,11 @@ export async function repair(call: Call, body: unknown): Promise<Outcome> {
   const { handle, key } = await entityIn(call);
   const confirm = (plan: RepairPlan) => plan.stamp === stamp;
   const options = { ...decisions, confirm, by: call.user.id };
-  const { applied, plan } = await handle.repair(key, changes, options);
-  if (applied) return {};
-  return confirm(plan)
+  const repaired = await handle.repair(key, changes, options).catch((error: unknown) => {
+    if (!(error instanceof RepairError && error.reason === 'halted_again')) throw error;
+  });
+  if (!repaired || repaired.applied) return aftermath(call);
+  return confirm(repaired.plan)
     ? { noEffect: 'The entity has these values already.' }
     : { noEffect: 'The entity has changed since this plan was made, so it was left alone.' };
 }

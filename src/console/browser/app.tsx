@@ -54,7 +54,12 @@ export function App() {
         Skip to the content
       </button>
       {frame && <Sidebar frame={frame} place={place} isLive={!staleness} />}
-      <main ref={main} tabIndex={-1} aria-busy={polled.path !== path && !failure}>
+      <main
+        ref={main}
+        tabIndex={-1}
+        aria-busy={polled.path !== path && !failure}
+        class={polled.path === path ? '' : 'refiltered'}
+      >
         {view !== undefined && staleness && (
           <p class="banner" role="alert">
             <b>This view is out of date.</b> {staleness}
@@ -69,7 +74,7 @@ export function App() {
             </Empty>
           </div>
         ) : (
-          <p class="placeholder">Loading …</p>
+          <p class="placeholder">{polled.isLate ? `Loading … ${LATE}` : 'Loading …'}</p>
         )}
         {dialog}
         <p role="status" class="notice">

@@ -2,6 +2,7 @@
  * Lists the problems of a cluster, each with a title and a link to the view that has the details.
  */
 
+import { AskError } from '../../errors/actors.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { limitFindingsIn } from '../../operations/diagnosis/limit-findings.ts';
@@ -185,7 +186,8 @@ function troublesOf({ counts, mesh, names }: Around): Problem[] {
       kind: 'mute',
       title: `${nameOf(node)} does not report what it runs`,
       since: null,
-      detail: problem ?? 'It gave no answer in time',
+      // The error of an unanswered ask advises the programmer who has made it.
+      detail: problem && !problem.startsWith(AskError.name) ? problem : 'It gave no answer in time',
       place: { machine: 'node:cluster' },
     });
   }

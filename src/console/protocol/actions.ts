@@ -1,4 +1,5 @@
 /** The replies to actions, as the handler sends them to the browser. */
+import type { Fate } from '../../support/fates.ts';
 
 /** Entities or dead letters that were counted together, and that one request acts on. */
 export interface Batch {
@@ -50,6 +51,8 @@ export interface BatchResult {
    * none.
    */
   readonly unchecked?: number;
+  /** After an action that resumes entities: the keys whose outcomes the browser then asks for. */
+  readonly resumed?: readonly string[];
   readonly causes: readonly {
     readonly cause: string;
     readonly count: number;
@@ -62,6 +65,13 @@ export interface Outcome {
   readonly noEffect?: string;
   /** What the user must know about an action that has had its effect. */
   readonly remark?: string;
+  /** What has become of the entity, after an action that resumes it. */
+  readonly fate?: Fate;
+}
+
+/** The fate of each key of the request, in the same order. */
+export interface Fates {
+  readonly fates: readonly Fate[];
 }
 
 interface Difference {

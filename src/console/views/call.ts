@@ -1,5 +1,7 @@
 /** The request and the shared services that the console passes to each of its views and actions. */
+
 import type { Chart } from '../../inventory/chart.ts';
+import type { Observer } from '../../operations/aftermath.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
 import { redactedSender } from '../../redaction/redacted-text.ts';
@@ -77,4 +79,8 @@ export function missingMachine({ scene, place }: Call): Missing {
 export function senderIn(call: Call, by: string | null | undefined): Sender {
   const sender = senderOf(call.user, by, (kind) => totalOf(call, `entity:${kind}`) !== undefined);
   return typeof sender === 'string' ? redactedSender(sender, call.world.isSecret) : sender;
+}
+
+export function observerOf({ world }: Call): Observer {
+  return { clock: world.clock, handleOf: (kind) => world.handleOf(kind) };
 }

@@ -42,7 +42,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     },
     (error: unknown) => ({ failure: failureOf(error, world.hide).error.message }),
   );
-  const summary = withObstacles(summaryOf(total, chart), await obstacles);
+  const summary = withObstacles(summaryOf(total, chart), await obstacles, chart);
   const state = summary.states.find(({ id, isFinal }) => id === place.state && !isFinal);
   return {
     ...summary,
@@ -93,8 +93,11 @@ async function pageOf(call: Call, chart: Chart): Promise<RowPage> {
   if (needsScan(call, place)) return call.world.scanned(filter, first);
   let page = await (place.outdated ? call.world.scanned(filter, first) : first());
   for (let read = 0; place.cause && read < MAX_SEARCHED; read += 1) {
-    if (page.next === null || page.rows.length >= LISTED) break;
-    const more = await listRows(call, chart, { ...place, after: page.next }, MAX_ROWS);
+    const [after, room] = [page.next, LISTED - page.rows.length];
+    if (after === null || room <= 0) break;
+    let more = await listRows(call, chart, { ...place, after }, MAX_ROWS);
+    // A cursor exists only for the end of a page, so surplus matches need a shorter page.
+    if (more.rows.length > room) more = await listRows(call, chart, { ...place, after }, room);
     page = { ...more, rows: [...page.rows, ...more.rows] };
   }
   return page;

@@ -5,8 +5,7 @@
  * next history entry.
  */
 
-/** The envelope keeps only the latest notes, since an entity may halt and be retried forever. */
-const MAX_NOTES = 20;
+import { MAX_NOTES } from '../../limits/notes.ts';
 
 type NoteOf<TTime> = { readonly at: TTime } & (
   | {

@@ -11,6 +11,7 @@ import { fieldsRowOf } from '../versions/gained-fields.ts';
 import { Deployment, isChecked, type Refusal } from '../versions/refusals.ts';
 
 const WAY_OUT = "To serve the kind anyway, pass { ifIncompatible: 'serve' } to entities()";
+const HINT = 'Apply the remedy, and run `chartmesh check` to find any further ones.';
 
 export type IfIncompatible = 'refuse' | 'serve';
 
@@ -47,9 +48,11 @@ export class DeployGuard {
     const refusals = this.#refusals.get(applicant) ?? [];
     if (refusals.length === 0) return;
     const fault = refusals.map(({ text, remedy }) => `${text}: ${remedy}`).join('; ');
-    if (applicant.mode === 'refuse') throw new InvalidEntityOptionError(`${fault}. ${WAY_OUT}`);
-    const served = new InvalidEntityOptionError(`${fault}. The node serves the kind anyway`);
-    this.#host.troubled(applicant.kind.name, served);
+    const isRefused = applicant.mode === 'refuse';
+    const reason = `${fault}. ${isRefused ? WAY_OUT : 'The node serves the kind anyway'}`;
+    const error = Object.assign(new InvalidEntityOptionError(reason), { hint: HINT });
+    if (isRefused) throw error;
+    this.#host.troubled(applicant.kind.name, error);
   }
 
   async #judgeBatch(): Promise<void> {

@@ -55,9 +55,9 @@ export class Deployment {
     const fields = await this.missingFields(evidence);
     const reused = await this.#reusedVersion(evidence);
     // A chart that has served before is a rollback, which must start whatever it leaves behind.
-    const changed = this.#charts.hasServed
-      ? null
-      : ((await this.#brokenEntity(evidence)) ?? (await this.#newPart(evidence)));
+    const { hasServed, hasServedAlike } = this.#charts;
+    const broken = hasServed ? null : await this.#brokenEntity(evidence);
+    const changed = broken ?? (hasServedAlike ? null : await this.#newPart(evidence));
     return [...fields, reused, changed].filter((each) => each !== null);
   }
 

@@ -60,7 +60,7 @@ test.for([
   'the `retry --cause` command that `doctor` suggests works in a shell for an error with %s',
   async ([, error]) => {
     const { paste, results } = await halted(['mails', 'bills'], error, 'step');
-    expect(await paste('retry --cause')).toContain('2 of 2 entities done');
+    expect(await paste('retry --cause')).toContain('2 of 2 entities retried');
     expect(await results()).toMatchObject([{ value: 2 }, { value: 2 }]);
   },
 );

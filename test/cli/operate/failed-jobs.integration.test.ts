@@ -70,7 +70,7 @@ test('`retry --failed` retries the jobs with a given cause or a single job, and 
   expect(await cli('retry', 'faxes/f3', '--failed')).toMatchObject({ code: 0, stderr: '' });
   await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
   expect((await cli('retry', 'faxes/f3', '--failed')).stderr).toContain('neither halted nor');
-  const stdout = expect.stringMatching(/0 of 1 entity done, 1 failed\n.*atMostOnce.*reopen/);
+  const stdout = expect.stringMatching(/0 of 1 entity retried, 1 failed\n.*atMostOnce.*reopen/);
   expect(await cli('retry', '--failed', '--yes')).toMatchObject({ code: 1, stdout });
   expect([keys.length, new Set(keys).size]).toEqual([7, 4]);
 });
@@ -161,7 +161,7 @@ test('the console groups failed jobs by cause, and can retry a group or a single
   expect((await ops.view<InstanceView>('instance', job('f3'))).failure).toBe(
     'dial: 401 on [hidden]',
   );
-  expect(await ops.api('retry', job('f3'), { body })).toEqual({});
+  expect(await ops.api('retry', job('f3'), { body })).toEqual({ fate: 'wentOn' });
   expect(JSON.stringify(await ops.api('retry', job('f4'), { body }))).toContain('atMostOnce');
   await expect.poll(done).toEqual(['f1', 'f2', 'f3']);
 });

@@ -10,7 +10,10 @@ test('`resolve --output` ends a halted step, and `history` names the operator wh
   const { cli, orders, booking } = await blockedOrder();
   const output = '{"id":7,"token":"abc"}';
   const called = await cli('resolve', 'carriers', 'a', 'book', '--output', output, '--yes');
-  expect(called).toMatchObject({ code: 0, stdout: 'the step book of carriers/a is resolved\n' });
+  expect(called).toMatchObject({
+    code: 0,
+    stdout: 'the step book of carriers/a is resolved\nIt went on.\n',
+  });
   expect(steady(called.stderr)).toEqual([
     "the step book of carriers/a will succeed with the output { id: 7, token: '[hidden]' }",
     'idempotency key: carriers/a/KEY',
@@ -49,7 +52,7 @@ test('`resolve` changes nothing without confirmation, or for an unknown step or 
   expect(await booking()).toHaveProperty('halted');
   expect(await cli(...args, '--yes', '--json')).toEqual({
     code: 0,
-    stdout: '{"entity":"carriers/a","step":"book"}\n',
+    stdout: '{"entity":"carriers/a","step":"book","outcome":"wentOn"}\n',
     stderr: '',
   });
   expect(await booking()).toMatchObject({ value: 'refused' });

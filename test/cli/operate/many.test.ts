@@ -88,7 +88,7 @@ test('`retry --restart` stops an invocation that hangs, and runs it once more', 
   provider.hangs = false;
   expect(await cli('retry', 'orders/o-0', '--restart')).toEqual({
     code: 0,
-    stdout: '',
+    stdout: 'orders/o-0 is retried\nIt went on.\n',
     stderr: '',
   });
   await expect.poll(() => stateOf('o-0')).toMatchObject({ value: 'paid' });

@@ -44,7 +44,7 @@ test('`retry --now` runs a job that is in a backoff immediately, and a plain `re
 test('a bulk `retry --now` skips halted jobs, unless `--halted` is given', async () => {
   const { cli, sent } = await started();
   const { stdout } = await cli('retry', 'mails', '--now', '--key-prefix', 'm', '--yes');
-  expect(stdout).toContain('2 of 2 entities done');
+  expect(stdout).toContain('2 of 2 entities retried');
   await expect.poll(sent).toEqual(['m1', 'm2']);
   await cli('retry', 'mails', '--now', '--halted', '--yes');
   await expect.poll(sent).toEqual(['m1', 'm2', 'm3']);
@@ -106,7 +106,7 @@ test('the console\'s "run now" ends the backoff of a job, but never resumes a ha
   const { ops, sent } = await started();
   const runNow = (key: string) => ops.api('run-now', { ...MAILS, key }, { body: {} });
   expect([await runNow('m1'), await runNow('m1'), await runNow('m3')]).toEqual([
-    {},
+    { fate: 'wentOn' },
     { noEffect: 'No step of the entity is in a backoff now.' },
     { noEffect: 'The entity has halted meanwhile.' },
   ]);
@@ -129,12 +129,12 @@ test('the console reports the jobs that continue after a cancel, and shows their
   });
 });
 
-test('`retry --now` for one job says what it did, except with --json', async () => {
+test('`retry --now` for one job reports the outcome, also as JSON', async () => {
   const { cli } = await started();
   const { stdout } = await cli('retry', 'mails/m1', '--now');
-  expect(stdout).toMatch(/^The next attempt of mails\/m1 is queued/);
+  expect(stdout).toBe('mails/m1 is retried\nIt went on.\n');
   const asJson = await cli('retry', 'mails/m2', '--now', '--json');
-  expect(asJson).toEqual({ code: 0, stdout: '', stderr: '' });
+  expect(JSON.parse(asJson.stdout)).toEqual({ entity: 'mails/m2', outcome: 'wentOn' });
 });
 
 test('delayed jobs are listed with their due times in the table, in JSON and in the console', async () => {

@@ -84,10 +84,10 @@ test('a bulk `retry --restart --state` skips halted entities in that state, unle
   await orders.get('hung').ask({ type: 'pay' });
   provider.hangs = false;
   const args = ['retry', 'orders', '--state', 'charging', '--restart', '--yes'];
-  expect((await cli(...args)).stdout).toBe('1 of 1 entity done\n');
+  expect((await cli(...args)).stdout).toBe('1 of 1 entity retried\n  1 went on\n');
   await expect.poll(() => stateOf('hung')).toMatchObject({ value: 'paid' });
   expect(await stateOf('o-0')).toMatchObject({ halted: 'declined' });
-  expect((await cli(...args, '--halted')).stdout).toBe('1 of 1 entity done\n');
+  expect((await cli(...args, '--halted')).stdout).toBe('1 of 1 entity retried\n  1 went on\n');
 });
 
 test('a bulk command for all kinds fails if the only node of a selected kind stops during the prompt', async () => {
@@ -95,7 +95,7 @@ test('a bulk command for all kinds fails if the only node of a selected kind sto
   const yes = typed('y\n', true, () => node.cluster.stop());
   expect(await callProgram(['retry', '--halted'], env, yes)).toMatchObject({
     code: 1,
-    stdout: '0 of 1 entity done\n',
+    stdout: '0 of 1 entity retried\n',
     stderr: expect.stringContaining('no node that serves orders answers any more'),
   });
 });

@@ -386,6 +386,13 @@ describe('a new part of a sequence', () => {
     expect(await deployment.refusals({} as Evidence)).toEqual([]);
   });
 
+  test('is refused if it returns without the `minorVersion` of its rolled-back canary', async () => {
+    const cluster = await rollout(jobs(charging));
+    await cluster.start('n2', jobs(mailing, 1));
+    await cluster.stop('n2');
+    expect(await cluster.start('n2', jobs(mailing))).toContain(TEXT);
+  });
+
   test('starts beside the lease of a killed node', async () => {
     const cluster = await rollout(jobs(charging));
     cluster.sim.kill('n1');

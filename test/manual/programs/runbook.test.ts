@@ -32,7 +32,7 @@ async function expectAsShown(node: LocalNode, shown: string) {
       USER: 'ada',
     });
     // In a terminal, each progress line is overwritten, so the page does not show these lines.
-    const told = stderr.replace(/^\d+ of \d+ entities done\n/gm, '');
+    const told = stderr.replace(/^\d+ of \d+ entities (done|retried)\n/gm, '');
     return [code, asOnThePage(`${line}\n${told}${stdout}`)];
   };
   const expected = [shown.includes('\nproblems found') ? 1 : 0, asOnThePage(shown)];

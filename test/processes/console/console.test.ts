@@ -191,8 +191,8 @@ describeBrowser('the console in a browser', () => {
     await page.getByRole('heading', { name: 'Retry 500 entities' }).waitFor();
     shop.outage.isOn = false;
     await confirm(page, 'Retry 500 entities');
-    await page.getByText('500 of 500 done').waitFor();
-    await page.getByText('A retried entity may halt again.').waitFor();
+    await page.getByText('500 of 500 retried').waitFor();
+    await page.getByText('500 went on').waitFor();
     await confirm(page, 'Close');
     await problem.waitFor({ state: 'detached' });
     // The charge with another cause was left alone.

@@ -226,7 +226,9 @@ describeBrowser('operating entities in the console', () => {
       const page = await open('/entities/bookings/b');
       await click(page, 'Retry');
       await confirm(page, 'Retry');
-      await shows(page, 'dialog [role=alert]').toEqual(['The entity has halted again: no route']);
+      await shows(page, 'dialog [role=alert]').toEqual([
+        'bookings/b has resumed. The entity has halted again: no route',
+      ]);
       await shows(page, '.notice').toEqual(['']);
     });
 
@@ -239,7 +241,7 @@ describeBrowser('operating entities in the console', () => {
       await click(page, 'Retry');
       await confirm(page, 'Retry');
       await shows(page, 'dialog [role=alert]').toEqual([
-        'The job has resumed, and has failed again. Its page shows the new error.',
+        'bookings/b has resumed. It has failed again. Its page shows the new error.',
       ]);
     });
 

@@ -114,7 +114,7 @@ describePostgres('stale debounced keys', () => {
       provider.isDown = false;
       expect(await cli('retry', 'posts', '--failed', '--yes')).toEqual({
         code: 0,
-        text: expect.stringMatching(/3 of 4 entities done.*1 skipped as superseded/s),
+        text: expect.stringMatching(/3 of 4 entities retried.*1 skipped as superseded/s),
       });
       await expectRepaired();
     },
@@ -162,7 +162,7 @@ describePostgres('stale debounced keys', () => {
         await visit('entities/cards?state=sequence.failed');
         await page.getByRole('button', { name: 'Retry all' }).last().click();
         await page.getByRole('button', { name: 'Retry 3 jobs' }).click();
-        await expect.poll(() => texts('dialog')).toMatch(/1 of 3 done.*2 skipped as superseded/);
+        await expect.poll(() => texts('dialog')).toMatch(/1 of 3 retried.*2 skipped as superseded/);
         await reach('idle', 2);
         expect(Object.fromEntries(provider.saves)).toEqual({ p0: [2], p2: [1] });
       },

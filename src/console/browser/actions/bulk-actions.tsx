@@ -56,7 +56,6 @@ function RetryAllFailedDialog({ place, isRerun }: { place: Place; isRerun: boole
       place={place}
       routes={['keys', 'retry-many']}
       options={() => ({ failed: true })}
-      afterwards="A retried job may fail again, and then returns to the failed jobs."
     >
       <Selection place={place} />
       {isRerun ? <RerunNote /> : <FailedRetryNote />}
@@ -72,7 +71,6 @@ function RetryAllStaleDialog({ place }: { place: Place }) {
       place={place}
       routes={['keys', 'retry-many']}
       options={() => ({ failed: true })}
-      afterwards="A new job may fail again, and its key is then stale again."
     >
       <Selection place={place} />
       <RerunNote />
@@ -92,7 +90,6 @@ export function RetryAllDialog({ place, isRerun = false }: { place: Place; isRer
       routes={['keys', 'retry-many']}
       options={retryOptions}
       asksAboutOutputs
-      afterwards="A retried entity may halt again. The overview shows those that do."
     >
       <Selection place={halted} />
       <p>
@@ -113,7 +110,7 @@ export function RunAllNowDialog({ place }: { place: Place }) {
       nouns={ENTITIES}
       place={delayed}
       routes={['keys', 'run-now-many']}
-      afterwards="An attempt may fail again. An entity that was not in a backoff is unchanged."
+      afterwards="An entity that was not in a backoff is unchanged."
     >
       <Selection place={delayed} />
       <RunNowNote />

@@ -4,13 +4,16 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { type FateCounts, failuresText, fatesText } from '../../../support/fates.ts';
 import { counted, plural } from '../../../support/plurals.ts';
 import { type Batch, type BatchResult, queuedFirst } from '../../protocol/actions.ts';
 import type { Place } from '../../protocol/place.ts';
-import { get, post } from '../parts/requests.ts';
+import { get, isRefusal, post } from '../parts/requests.ts';
+import { useSession } from '../parts/session.ts';
 import { messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
 import { OutputFields } from './fields.tsx';
+import { useFates } from './use-fates.ts';
 
 /**
  * The most keys that the browser holds for one action. The command line accepts ten times as many.
@@ -51,21 +54,38 @@ export function BulkDialog(props: Props) {
    * The remaining batches and the options of the action. They are kept so that, after a failed
    * request, the user continues with the same ones.
    */
-  const run = useRef<{ left: Batch[]; options: object }>(null);
+  const run = useRef<{ left: Batch[]; options: object; isRepeat?: boolean }>(null);
+  /** Set once the user has pressed Stop. The batch that is under way still ends. */
+  const isStopped = useRef(false);
+  const [isStopping, setStopping] = useState(false);
+  const [fates, follow] = useFates(place, isOpen);
+  const { notify } = useSession();
 
   async function submit(fields: (name: string) => string) {
     const options = run.current?.options ?? props.options?.(fields) ?? {};
     run.current ??= { left: isReversed ? batches.toReversed() : queuedFirst(batches), options };
-    const { left } = run.current;
+    const state = run.current;
+    const { left } = state;
+    isStopped.current = false;
+    setStopping(false);
     setRunning(true);
-    setResult((known) => known ?? NOTHING);
+    let sum = result ?? NOTHING;
+    setResult(sum);
     try {
-      for (let batch = left[0]; batch && isOpen.current; batch = left[0]) {
-        const body = { ...options, after: batch.after, keys: batch.keys };
-        const part = await post<BatchResult>(routes[1], place, body);
+      for (let batch = left[0]; batch && isOpen.current && !isStopped.current; batch = left[0]) {
+        const body = { ...options, after: batch.after, keys: batch.keys, isRepeat: state.isRepeat };
+        const part = await post<BatchResult>(routes[1], place, body).catch((error: unknown) => {
+          state.isRepeat ||= !isRefusal(error);
+          throw error;
+        });
+        state.isRepeat = false;
         left.shift();
-        setResult((known = NOTHING) => sumOf(known, part));
+        sum = sumOf(sum, part);
+        setResult(sum);
+        follow(part.resumed ?? []);
       }
+      // The browser's Back button, for example, closes even a running dialog.
+      if (!isOpen.current) notify(`${verb}: ${tallyOf(sum, total)}.`);
     } finally {
       setRunning(false);
     }
@@ -75,6 +95,11 @@ export function BulkDialog(props: Props) {
   const all = counted(total, ...nouns);
   const unfinished = batches.reduce((sum, batch) => sum + (batch.unfinished ?? 0), 0);
   const isFinished = run.current?.left.length === 0;
+  const stop = () => {
+    isStopped.current = true;
+    setStopping(true);
+  };
+  const doubted = (!isRunning && run.current?.isRepeat && run.current.left[0]?.keys.length) || 0;
   const action = result ? 'Continue' : isCounted ? `${verb} ${all}` : verb;
   return (
     <Dialog
@@ -83,9 +108,20 @@ export function BulkDialog(props: Props) {
       isDisabled={!isCounted || total === 0}
       isDestructive={isDestructive}
       closeLabel={isRunning ? 'Stop' : result || verb === 'Cancel' ? 'Close' : 'Cancel'}
+      stop={isRunning ? stop : undefined}
       submit={submit}
     >
-      {result ? <Progress result={result} total={total} /> : props.children}
+      {result ? <Progress result={result} total={total} fates={fates} /> : props.children}
+      {isStopping && !isFinished && (
+        <p class="callout warn">
+          {isRunning
+            ? 'Stopping after the current batch …'
+            : 'Stopped. What is done is not undone.'}
+        </p>
+      )}
+      {doubted > 0 && (
+        <p class="callout warn">{`For ${counted(doubted, ...nouns)} of the last request, the outcome is not known yet.`}</p>
+      )}
       {props.asksAboutOutputs && !result && batches.some(({ hasOutputs }) => hasOutputs) && (
         <OutputFields isForMany />
       )}
@@ -155,20 +191,37 @@ function sumOf(a: BatchResult, b: BatchResult): BatchResult {
     superseded: (a.superseded ?? 0) + (b.superseded ?? 0),
     continuing: (a.continuing ?? 0) + (b.continuing ?? 0),
     unchecked: (a.unchecked ?? 0) + (b.unchecked ?? 0),
+    ...((a.resumed ?? b.resumed) && { resumed: [] }),
     causes: [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES),
   };
 }
 
-function Progress({ result, total }: { result: BatchResult; total: number }) {
-  const { done, noEffect, failed, unmatched, causes, continuing = 0, unchecked = 0 } = result;
-  const { superseded = 0 } = result;
+function tallyOf({ done, noEffect, failed, unmatched, resumed }: BatchResult, total: number) {
   const others = Object.entries({ unchanged: noEffect, failed, 'no longer matched': unmatched })
     .filter(([, count]) => count > 0)
     .map(([what, count]) => `, ${number(count)} ${what}`);
+  return `${number(done)} of ${number(total)} ${resumed ? 'retried' : 'done'}${others.join('')}`;
+}
+
+interface ProgressProps {
+  result: BatchResult;
+  total: number;
+  fates: FateCounts;
+}
+
+function Progress({ result, total, fates }: ProgressProps) {
+  const { done, noEffect, failed, unmatched, causes, continuing = 0, unchecked = 0 } = result;
+  const { superseded = 0 } = result;
+  const tone = fates.haltedAgain || fates.failedAgain ? 'alarm' : '';
   return (
     <>
       <progress aria-label="Progress" max={total} value={done + noEffect + failed + unmatched} />
-      <p role="status">{`${number(done)} of ${number(total)} done${others.join('')}`}</p>
+      <p role="status">{tallyOf(result, total)}</p>
+      {fatesText(fates) !== '' && (
+        <p role="status" class={`callout fates ${tone}`}>
+          {fatesText(fates)}
+        </p>
+      )}
       {superseded > 0 && (
         <p class="soft">
           {number(superseded)} skipped as superseded: the debounced key is repaired, has had a newer
@@ -190,7 +243,7 @@ function Progress({ result, total }: { result: BatchResult; total: number }) {
       )}
       {causes.map(({ cause, count, ids }) => (
         <p key={cause} class="callout alarm">
-          {`${number(count)} failed: ${cause} (such as ${ids.join(', ')})`}
+          {`${failuresText(count, cause, result.resumed !== undefined)} (such as ${ids.join(', ')})`}
         </p>
       ))}
     </>

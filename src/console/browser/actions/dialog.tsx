@@ -1,6 +1,7 @@
 /** The modal form in which a user confirms an action. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { fateSentence } from '../../../support/fates.ts';
 import type { Outcome } from '../../protocol/actions.ts';
 import { useSession } from '../parts/session.ts';
 import { messageOf } from '../parts/words.ts';
@@ -17,6 +18,8 @@ interface Props {
    */
   isSingleUse?: boolean;
   closeLabel?: string;
+  /** While it is set, the button that closes the dialog, and the Escape key, call it instead. */
+  stop?: (() => void) | undefined;
   /**
    * Performs the action. Resolves to a success message, which closes the dialog, or to null to keep
    * it open.
@@ -31,7 +34,8 @@ export function Dialog(props: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
-  const isSpent = props.isSingleUse === true && failure !== '';
+  const [isCarriedOut, setCarriedOut] = useState(false);
+  const isSpent = isCarriedOut || (props.isSingleUse === true && failure !== '');
   useLayoutEffect(() => dialog.current?.showModal(), []);
 
   async function submit(form: HTMLFormElement) {
@@ -44,6 +48,7 @@ export function Dialog(props: Props) {
       notify(report);
       dialog.current?.close();
     } catch (error) {
+      setCarriedOut(error instanceof SetbackError);
       // The user may have closed the dialog while the request was under way.
       (dialog.current?.open ? setFailure : notify)(messageOf(error));
     } finally {
@@ -52,7 +57,15 @@ export function Dialog(props: Props) {
   }
 
   return (
-    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={() => open(null)}>
+    <dialog
+      ref={dialog}
+      aria-labelledby="dialog-title"
+      onClose={() => open(null)}
+      onCancel={(event) => {
+        if (props.stop) event.preventDefault();
+        props.stop?.();
+      }}
+    >
       <form
         onSubmit={(event) => {
           event.preventDefault();
@@ -66,8 +79,13 @@ export function Dialog(props: Props) {
             {failure}
           </p>
         )}
+        {isBusy && !props.stop && <p class="soft">Waiting for the outcome …</p>}
         <div class="buttons">
-          <button type="button" class="button" onClick={() => dialog.current?.close()}>
+          <button
+            type="button"
+            class="button"
+            onClick={props.stop ?? (() => dialog.current?.close())}
+          >
             {isSpent ? 'Close' : closeLabel}
           </button>
           {action && !isSpent && (
@@ -86,14 +104,22 @@ export function Dialog(props: Props) {
 }
 
 /**
- * Returns the success message `report`, followed by the outcome's remark if it has one.
+ * Returns the message `report`, which says what the action has done, followed by what has become of
+ * the entity.
  *
- * @throws Error for the dialog to show, if the action has changed nothing
+ * @throws Error for the dialog to show, if the action has changed nothing, or the entity has halted
+ *   or failed again
  */
-export function reported({ noEffect, remark }: Outcome, report: string): string {
+export function reported({ noEffect, remark, fate }: Outcome, report: string): string {
   if (noEffect !== undefined) throw new Error(noEffect);
-  return remark === undefined ? report : `${report} ${remark}`;
+  const after = remark ?? (fate && fateSentence(fate));
+  const text = after === undefined ? report : `${report} ${after}`;
+  if (fate === 'haltedAgain' || fate === 'failedAgain') throw new SetbackError(text);
+  return text;
 }
+
+/** The action has been carried out, so the dialog must not offer it again. */
+class SetbackError extends Error {}
 
 export function JsonField(props: { name: string; label: string; example: string }) {
   return (

@@ -1,6 +1,5 @@
 /** The dialogs of the actions on one entity. */
 import { useState } from 'preact/hooks';
-import type { Outcome } from '../../protocol/actions.ts';
 import type { InstanceView, Link, Work } from '../../protocol/views.ts';
 import { EntityLink } from '../parts/elements.tsx';
 import { entityAt } from '../parts/navigation.ts';
@@ -37,13 +36,8 @@ async function act(route: string, { kind, key }: Entity, body: object, report: s
 /** Parallel steps may share their name, so the path follows it, as in `chartmesh show`. */
 export const labelOf = ({ name, id }: Work): string => (id === name ? name : `${name} (${id})`);
 
-async function retry(entity: Entity, body: object) {
-  const outcome = await post<Outcome>('retry', entityAt(entity.kind, entity.key), body);
-  // A remark means that the entity has halted or failed again. Throwing it keeps the dialog open
-  // with that message.
-  if (outcome.remark !== undefined) throw new Error(outcome.remark);
-  return reported(outcome, `${idOf(entity)} has resumed.`);
-}
+const retry = (entity: Entity, body: object) =>
+  act('retry', entity, body, `${idOf(entity)} has resumed.`);
 
 interface RetryProps {
   entity: Entity;
@@ -90,7 +84,7 @@ export function RetryFailedDialog({
 }
 
 export function RunNowDialog({ entity }: { entity: Entity }) {
-  const report = `The next attempt of ${idOf(entity)} is queued.`;
+  const report = `The backoff of ${idOf(entity)} has ended.`;
   return (
     <Dialog
       title={`Run ${idOf(entity)} now`}

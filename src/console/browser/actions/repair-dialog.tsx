@@ -26,7 +26,7 @@ export function RepairDialog({ entity }: { entity: Entity }) {
     const doubted = plan.invocations.filter(({ doubt }) => doubt !== null);
     const inputs = Object.fromEntries(doubted.map(({ name }) => [name, {}]));
     const body = { changes, inputs, newKeys, stamp: plan.stamp };
-    return reported(await post('repair', place, body), `${idOf(entity)} is repaired.`);
+    return reported(await post('repair', place, body), `${idOf(entity)} is changed.`);
   }
 
   return (

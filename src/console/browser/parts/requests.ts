@@ -19,6 +19,10 @@ export class RequestError extends Error {
   }
 }
 
+/** Whether the request is known to have been refused before it could act. */
+export const isRefusal = (error: unknown): boolean =>
+  error instanceof RequestError && [400, 401, 403, 413, 429].includes(error.status);
+
 /** @throws RequestError */
 export async function request(path: string, init: RequestInit = {}): Promise<Response> {
   for (let retries = 0; ; retries += 1) {

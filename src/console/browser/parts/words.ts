@@ -107,3 +107,8 @@ export function sizeText(value: object): string {
 export function versionText(version: number, minorVersion = 0): string {
   return minorVersion > 0 ? `${version}.${minorVersion}` : `${version}`;
 }
+
+/** A count of 0 means that an incomplete search has found none. */
+export function blockedText({ count, isAtLeast }: { count: number; isAtLeast: boolean }): string {
+  return count === 0 ? 'blocked: not known' : `${number(count)}${capSign(isAtLeast)} blocked`;
+}

@@ -66,7 +66,7 @@ export function ClusterPage({ view: { nodes, problems, news } }: { view: Cluster
 
 function NodeTable({ nodes }: { nodes: Nodes }) {
   return (
-    <table>
+    <table class="nodes">
       <thead>
         <tr>
           <th>Node</th>

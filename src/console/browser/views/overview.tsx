@@ -4,7 +4,7 @@ import { counted, plural } from '../../../support/plurals.ts';
 import type { MachineSummary, Overview, UnservedKind } from '../../protocol/views.ts';
 import { Badge, Card, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
-import { capSign, number, titleOf } from '../parts/words.ts';
+import { blockedText, capSign, number, titleOf } from '../parts/words.ts';
 import { ClusterPage } from './cluster.tsx';
 import { Problems } from './problems.tsx';
 import { QueueFigures } from './queue.tsx';
@@ -99,7 +99,7 @@ function Tile(summary: MachineSummary) {
           )}
           {blocked && (
             <a href={href({ machine, status: 'blocked' })}>
-              <Badge tone="warn">{`${number(blocked.count)}${capSign(blocked.isAtLeast)} blocked`}</Badge>
+              <Badge tone="warn">{blockedText(blocked)}</Badge>
             </a>
           )}
         </div>

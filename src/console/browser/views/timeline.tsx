@@ -1,6 +1,7 @@
 /** The transitions of an instance, with their data, and the halts and retries between them. */
 import { Fragment } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { MAX_NOTES } from '../../../limits/notes.ts';
 import { isDebounced } from '../../protocol/place.ts';
 import type { InstanceView, Note, Timeline, Transition } from '../../protocol/views.ts';
 import { By, Card, Icon } from '../parts/elements.tsx';
@@ -151,6 +152,9 @@ function TransitionItem({ transition, entered, isOpen, toggle, point }: ItemProp
 function Notes({ notes }: { notes: readonly Note[] }) {
   return (
     <>
+      {notes.length >= MAX_NOTES && (
+        <li class="day">Only the last {MAX_NOTES} halts and retries are kept here.</li>
+      )}
       {notes.map(({ type, at, by, step, error }) => (
         <li key={`${type} ${at}`} class={`note ${type}`}>
           <span class="seq">

@@ -1,0 +1,90 @@
+/**
+ * Finds out what has become of entities that an operator has resumed. A `retry` or a `repair`
+ * resolves before a step is called, so its success says nothing about that step.
+ */
+import type { OpenWork } from '../durable/executor/shown-work.ts';
+import { DEBOUNCED_SUFFIX } from '../durable/record/debounced-parent.ts';
+import { fieldsOf } from '../fields.ts';
+import { failureIn } from '../inventory/failed-jobs.ts';
+import type { Clock } from '../ports.ts';
+import type { Fate } from '../support/fates.ts';
+import { pause } from '../support/timers.ts';
+import type { Handle } from './handles.ts';
+
+/** How long an action waits for running work, before it reports that the work still runs. */
+const SETTLE_MS = 3_000;
+const POLL_MS = 100;
+/** The entities that are read at once. */
+const AT_ONCE = 32;
+/** A frozen node must not hold back the report. */
+const BRIEFLY = { timeoutMs: 2_000 };
+
+export interface Observer {
+  readonly clock: Clock;
+  handleOf(kind: string): Handle | Promise<Handle>;
+}
+
+/** The fate of each entity now, by its key. Never rejects. */
+export async function fatesOf(
+  observer: Observer,
+  kind: string,
+  keys: readonly string[],
+): Promise<Map<string, Fate>> {
+  const fates = new Map<string, Fate>(keys.map((key) => [key, 'unknown']));
+  for (let at = 0; at < keys.length; at += AT_ONCE) {
+    const some = keys.slice(at, at + AT_ONCE);
+    const busy = await busyAmong(observer, kind, some).catch(() => null);
+    // Each further read would wait for its timeout too.
+    if (busy === null) break;
+    const read = async (key: string) => {
+      const fate = await fateOf(observer, kind, key).catch(() => 'unknown' as const);
+      fates.set(key, fate === 'wentOn' && busy.has(key) ? 'running' : fate);
+    };
+    await Promise.all(some.map(read));
+  }
+  return fates;
+}
+
+/** Like `fatesOf`, but waits for a few seconds while work is running. */
+export async function settledFatesOf(
+  observer: Observer,
+  kind: string,
+  keys: readonly string[],
+): Promise<Map<string, Fate>> {
+  const { clock } = observer;
+  const until = clock.now() + SETTLE_MS;
+  const fates = await fatesOf(observer, kind, keys);
+  for (;;) {
+    const running = keys.filter((key) => fates.get(key) === 'running');
+    if (running.length === 0 || clock.now() >= until) return fates;
+    await pause(clock, POLL_MS);
+    for (const [key, fate] of await fatesOf(observer, kind, running)) fates.set(key, fate);
+  }
+}
+
+export async function settledFateOf(observer: Observer, kind: string, key: string): Promise<Fate> {
+  return (await settledFatesOf(observer, kind, [key])).get(key) ?? 'unknown';
+}
+
+/** A snapshot lists steps, but only the store's columns show that a plain promise is running. */
+async function busyAmong({ handleOf }: Observer, kind: string, keys: readonly string[]) {
+  const filter = { status: 'running' as const, limit: keys.length, internal: { keys } };
+  const items = await (await handleOf(kind)).list(filter, BRIEFLY);
+  return new Set(items.map(({ key }) => key));
+}
+
+async function fateOf(observer: Observer, kind: string, key: string): Promise<Fate> {
+  const snapshot = await (await observer.handleOf(kind)).get(key).snapshot(BRIEFLY);
+  if (snapshot === undefined) return 'unknown';
+  const { halted, parent, value } = fieldsOf(snapshot);
+  if (typeof halted === 'string') return 'haltedAgain';
+  if (kind.endsWith(DEBOUNCED_SUFFIX) && value === 'stale') return 'failedAgain';
+  if (failureIn(snapshot, null) !== undefined) {
+    // A failed job of a debounced key stays as it is, and the key starts another one.
+    const [, ofKind = '', ofKey = ''] = /^([^/]*)\/(.*)$/s.exec(String(parent)) ?? [];
+    return ofKind.endsWith(DEBOUNCED_SUFFIX) ? fateOf(observer, ofKind, ofKey) : 'failedAgain';
+  }
+  const { steps = [], questions = [] }: OpenWork = snapshot;
+  if (questions.length > 0 || steps.some(({ status }) => status !== 'paused')) return 'running';
+  return steps.length > 0 ? 'inBackoff' : 'wentOn';
+}

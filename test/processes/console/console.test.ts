@@ -111,7 +111,7 @@ describeBrowser('the console in a browser', () => {
     await click(page, 'Retry all');
     await page.getByLabel('Call the step again').check();
     await confirm(page, 'Retry 1 entity');
-    await page.getByText('1 of 1 done').waitFor();
+    await page.getByText('1 of 1 retried').waitFor();
     expect(await Promise.all(jobs.map((job) => job.result()))).toMatchObject([
       { value: 1 },
       { value: 2 },

@@ -82,7 +82,7 @@ describeBrowser('the console in a browser', () =>
         const charge = await b.block('A109', { customer: 'hopper' });
 
         await page.getByRole('link', { name: 'Overview' }).click();
-        await page.getByRole('link', { name: '1 blocked' }).click();
+        await page.getByRole('link', { name: '1 blocked', exact: true }).click();
         await shows('.rows .key').toEqual(['A109']);
         await page.getByRole('searchbox').fill('hopper');
         await page.keyboard.press('Enter');

@@ -140,7 +140,7 @@ describeBrowser('operating entities in the console', () => {
         await (await claims.create(type)).ask({ type });
       const page = await open('/');
       await shows(page, '[aria-label=claims] .badge').toEqual(['1 halted', '2 blocked']);
-      await page.getByRole('link', { name: '2 blocked' }).click();
+      await page.getByRole('link', { name: '2 blocked', exact: true }).click();
       await shows(page, '.rows .key').toEqual(['refund', 'void']);
       await shows(page, '.segments [aria-current=true]').toEqual(['Blocked']);
     });

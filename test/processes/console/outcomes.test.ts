@@ -217,9 +217,9 @@ describeBrowser('the outcomes of actions in the console', () =>
       await shows('nav li:has(.dot) span').toEqual(['Overview', 'charges', 'orders']);
       const peer = await freezePeer();
       await shows('.tile[aria-label=orders] .badge').toEqual(['blocked: not known']);
+      await shows('main').toEqual([expect.not.stringMatching(/AskError|timeoutMs/)]);
       await open('/entities/orders');
       await shows('.segments a').toContain('Blocked');
-      expect(await page.locator('main').innerText()).not.toMatch(/AskError|timeoutMs/);
       peer.kill();
     });
 
@@ -232,7 +232,7 @@ describeBrowser('the outcomes of actions in the console', () =>
       const overhang = `[...document.querySelectorAll('.matrix a, td .link')].filter((each) =>
         each.getBoundingClientRect().right > innerWidth || each.getClientRects().length > 1).length`;
       await expect.poll(() => page.evaluate(overhang)).toBe(0);
-      expect(await page.locator('main').innerText()).not.toMatch(/AskError|timeoutMs/);
+      await shows('main').toEqual([expect.not.stringMatching(/AskError|timeoutMs/)]);
       peer.kill();
     });
 

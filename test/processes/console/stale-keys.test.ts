@@ -132,7 +132,9 @@ describePostgres('stale debounced keys', () => {
       await page.getByRole('button', { name: 'Retry all' }).click();
       await page.getByRole('button', { name: 'Retry 1,000 keys' }).click();
       await editDuringRepair();
-      await expect.poll(() => texts('dialog'), PATIENTLY).toContain('A new job may fail again');
+      await expect
+        .poll(() => texts('dialog'), PATIENTLY)
+        .toMatch(/retried.* [\d,]+ went on Close$/);
       await expectRepaired();
       await visit('.');
       await expect.poll(() => texts('main'), PATIENTLY).toContain('No problems');

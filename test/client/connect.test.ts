@@ -344,6 +344,34 @@ describe('the connection of the browser client', () => {
     expect(client.entity('orders', 'o-1').getSnapshot().stale).toBe(true);
   });
 
+  test('keeps the reason `unauthenticated` after its last subscriber has left, until `reconnect`', async () => {
+    const shop = await WebNodes.open();
+    const client = shop.client('ann', { fetch: async () => new Response(null, { status: 401 }) });
+    const subscription = client.entity('orders', 'o-1').subscribe(() => {});
+    await shop.sim.advance(1_000);
+    subscription.unsubscribe();
+    await shop.sim.advance(60_000);
+    expect(client.connection.getSnapshot()).toEqual({ status: 'idle', reason: 'unauthenticated' });
+    client.reconnect();
+    expect(client.connection.getSnapshot()).toEqual({ status: 'idle' });
+  });
+
+  test.each([401, 503])(
+    'is idle without a reason after the status %i, unless the login is still refused',
+    async (status) => {
+      const shop = await WebNodes.open();
+      let refusals = status === 401 ? 1 : Infinity;
+      const fetch = async (url: string, init: RequestInit) =>
+        refusals-- > 0 ? new Response(null, { status }) : shop.fetch(url, init);
+      const client = shop.client('ann', { fetch });
+      const subscription = client.entity('orders', 'o-1').subscribe(() => {});
+      await shop.sim.advance(5_000);
+      subscription.unsubscribe();
+      await shop.sim.advance(60_000);
+      expect(client.connection.getSnapshot()).toEqual({ status: 'idle' });
+    },
+  );
+
   test('reopens an expired stream without emitting a snapshot, and marks the state as `stale` while the server refuses it', async () => {
     const shop = await WebNodes.open();
     const client = shop.client('ann');

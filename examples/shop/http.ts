@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type RequestListener } from 'node:h
 import type { AddressInfo } from 'node:net';
 
 const MAX_BODY_LENGTH = 10_000;
+const CLOSE_WITHIN_MS = 3_000;
 
 export interface Request {
   /** The part of the path that stands at `:id`. */
@@ -52,7 +53,11 @@ export async function listen(
   await once(server.listen(port, '127.0.0.1'), 'listening');
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    close: async () => void (await once(server.close(), 'close')),
+    async close() {
+      // A page that polls would otherwise keep its connection, and thus the server, open for ever.
+      setTimeout(() => server.closeAllConnections(), CLOSE_WITHIN_MS).unref();
+      await once(server.close(), 'close');
+    },
   };
 }
 

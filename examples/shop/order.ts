@@ -20,8 +20,8 @@ export interface OrderContext extends Omit<OrderInput, 'extras'> {
   placedAt: number;
   cents: number;
   shipments: Shipment[];
-  /** Why the last payment did not succeed. After `failed`, the money may have been taken. */
-  problem: 'declined' | 'failed' | null;
+  /** Why the order was not paid. After `failed`, the money may have been taken. */
+  problem: 'declined' | 'failed' | 'expired' | null;
 }
 
 /** The customer sends the first three, and the provider `settled`. The last ends a shipment. */
@@ -122,7 +122,7 @@ export const order = setup({
         onError: 'unavailable',
       },
       // Messages to one entity keep their order, so the `release` comes after a late `hold`.
-      after: { holdWithin: 'cancelled' },
+      after: { holdWithin: { target: 'cancelled', actions: assign({ problem: 'expired' }) } },
     },
     awaitingPayment: {
       initial: 'fresh',
@@ -139,7 +139,7 @@ export const order = setup({
         reminded: {},
       },
       on: { pay: 'charging', cancel: 'cancelled' },
-      after: { payWithin: 'cancelled' },
+      after: { payWithin: { target: 'cancelled', actions: assign({ problem: 'expired' }) } },
     },
     // Only `settled` says how the charge has ended, and it may come before the call returns.
     charging: {

@@ -33,3 +33,11 @@ export function failNext(page: Page, path: string, reason: string, delivered: 'n
   const json = { error: { reason, delivered } };
   return page.route(`**/${path}`, (route) => route.fulfill({ status: 409, json }), { times: 1 });
 }
+
+const SHIFT_CLOCK = 'const { now } = Date; Date.now = () => now() + 3_600_000;';
+
+/** The flags of Node.js for a process whose clock is an hour ahead. */
+export const AN_HOUR_LATER = [
+  '--import',
+  `data:text/javascript,${encodeURIComponent(SHIFT_CLOCK)}`,
+];

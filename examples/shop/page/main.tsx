@@ -1,37 +1,47 @@
 /** The page of the shop: a show on one side, and the customer's orders on the other. */
 import { useSelector } from '@xstate/react';
-import { type MouseEvent, StrictMode, useState } from 'react';
+import { StrictMode, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { client, useOrders, user } from './client.ts';
 import { Show } from './show.tsx';
 import { Ticket } from './ticket.tsx';
 
-/** The first click changes the buttons, so a double click on Pay could otherwise hit the refund. */
-const ignoreSecondClick = (event: MouseEvent) => event.detail > 1 && event.stopPropagation();
+const CONNECTION_TEXTS = {
+  idle: 'Connecting…',
+  connecting: 'Connecting…',
+  live: 'Live',
+  polling: 'Live',
+  offline: 'Reconnecting…',
+};
+
+function Page() {
+  const reason = useSelector(client.connection, ({ reason }) => reason);
+  if (reason !== 'unauthenticated') return <Shop />;
+  return <main role="alert">The name after ?user= may contain only A to Z, digits, - and _.</main>;
+}
 
 function Shop() {
-  const { status, reason } = useSelector(client.connection, (connection) => connection);
+  const status = useSelector(client.connection, ({ status }) => status);
   const [page, setPage] = useState<{ after?: string }>({});
   const { keys, older, hasFailed } = useOrders(page);
-  if (reason === 'unauthenticated') {
-    return (
-      <main role="alert">The name after ?user= may contain only A to Z, digits, - and _.</main>
-    );
-  }
   return (
     <>
       <header>
         <strong>Statechart Hall</strong>
         <span>{user}</span>
-        <output className={`link ${status}`}>{reason ?? status}</output>
+        <output className={`link ${status}`}>{CONNECTION_TEXTS[status]}</output>
       </header>
       <main>
         <Show id="premiere" onOrdered={() => setPage({})} />
-        <section className="orders" onClickCapture={ignoreSecondClick}>
+        <section className="orders">
           <h2>Your orders</h2>
           {hasFailed && <p role="status">This list may be out of date. Retrying…</p>}
           {keys?.length === 0 && (
-            <p className="empty">No orders yet. Open this page twice: both tabs show the same.</p>
+            <p className="empty">
+              {page.after
+                ? 'There are no older orders.'
+                : 'No orders yet. Open this page twice: both tabs show the same.'}
+            </p>
           )}
           {page.after && (
             <button type="button" onClick={() => setPage({})}>
@@ -54,6 +64,6 @@ function Shop() {
 
 createRoot(document.getElementById('shop') as HTMLElement).render(
   <StrictMode>
-    <Shop />
+    <Page />
   </StrictMode>,
 );

@@ -1,35 +1,25 @@
 /** A show with its seats, which change with the orders of all customers. */
 import { useSelector } from '@xstate/react';
 import type { AskError } from 'chartmesh/client';
-import { type SubmitEvent, useState } from 'react';
-import { EXTRA_NAMES, EXTRAS } from '../extras.ts';
-import { client, euros, seatsText } from './client.ts';
-
-const CHOICES = [1, 2, 3, 4, 5, 6];
+import { useState } from 'react';
+import { client, euros } from './client.ts';
+import { OrderForm } from './form.tsx';
 
 const newKey = () => `o-${crypto.randomUUID().slice(0, 13)}`;
 
+/** Focusing a notice scrolls it into view, and makes a screen reader announce it. */
+const focus = (element: HTMLElement | null) => element?.focus();
+
 export function Show({ id, onOrdered }: { id: string; onOrdered: () => void }) {
   const show = useSelector(client.entity('shows', id), ({ context }) => context);
-  const [seats, setSeats] = useState(2);
-  // The key is chosen before the click, so that a repeated click names the same order.
   const [key, setKey] = useState(newKey);
-  const [notice, setNotice] = useState('');
-  const [isOrdering, setOrdering] = useState(false);
+  const [placed, setPlaced] = useState<string>();
+  const [attempt, setAttempt] = useState<{ key?: string; failure?: AskError | undefined }>({});
+  // Once an order has appeared, its failure matters only if it was an attempt to change the order.
+  const failure = (attempt.key === key || attempt.failure?.reason === 'exists') && attempt.failure;
 
-  async function order(event: SubmitEvent<HTMLFormElement>) {
-    event.preventDefault();
-    const form = event.currentTarget;
-    const extras = EXTRA_NAMES.filter((name) => new FormData(form).has(name));
-    setOrdering(true);
-    const creation = client.entity('orders', key).create({ show: id, seats, extras });
-    const error = await creation.catch((failure: AskError) => failure);
-    setOrdering(false);
-    setNotice(error ? noticeOf(error) : '');
-    if (error && error.reason !== 'exists') return;
-    // The next order needs a new choice of seats, so a double click cannot place it.
-    form.reset();
-    setSeats(0);
+  function onPlaced() {
+    setPlaced(key);
     setKey(newKey());
     onOrdered();
   }
@@ -60,38 +50,32 @@ export function Show({ id, onOrdered }: { id: string; onOrdered: () => void }) {
           </li>
         ))}
       </ul>
-      <form onSubmit={order}>
-        <fieldset aria-label="Extras by post" className="extras">
-          {EXTRA_NAMES.map((name) => (
-            <label key={name}>
-              <input type="checkbox" name={name} /> {EXTRAS[name].title}{' '}
-              <small>{euros(EXTRAS[name].cents)}</small>
-            </label>
-          ))}
-        </fieldset>
-        <fieldset aria-label="Seats">
-          {CHOICES.map((count) => (
-            <button
-              key={count}
-              type="button"
-              aria-pressed={count === seats}
-              onClick={() => setSeats(count)}
-            >
-              {count}
-            </button>
-          ))}
-        </fieldset>
-        <button type="submit" className="primary" disabled={isOrdering || !seats || seats > free}>
-          {seats ? `Order ${seatsText(seats)}` : 'Choose seats'}
-        </button>
-      </form>
-      {notice && <p role="status">{notice}</p>}
+      <OrderForm
+        key={key}
+        id={key}
+        show={id}
+        free={free}
+        // The next order needs a new choice of seats, so a double click cannot place it.
+        defaultSeats={placed ? 0 : 2}
+        onFailure={(failure) => setAttempt({ key, failure })}
+        onPlaced={onPlaced}
+      />
+      {failure && (
+        <p role="alert" tabIndex={-1} ref={focus}>
+          {noticeOf(failure)}
+        </p>
+      )}
+      {placed && !failure && attempt.key !== key && (
+        <p role="status" tabIndex={-1} ref={focus}>
+          We have received your order. <a href={`#${placed}`}>View it</a>
+        </p>
+      )}
     </section>
   );
 }
 
 function noticeOf({ reason, delivered }: AskError): string {
   if (reason === 'exists') return 'Your earlier order has arrived, so this one was not placed.';
-  if (delivered === 'maybe') return 'No confirmation came. A retry cannot order twice.';
-  return `The order has failed: ${reason}`;
+  if (delivered === 'no') return 'Your order was not placed. Please try again.';
+  return 'No confirmation came. A retry cannot order twice.';
 }

@@ -103,7 +103,7 @@ export const order = setup({
         onError: 'unavailable',
       },
       // Messages to one entity keep their order, so the `release` comes after a late `hold`.
-      after: { holdWithin: 'cancelled' },
+      after: { holdWithin: { target: 'cancelled', actions: assign({ problem: 'expired' }) } },
     },
     unpaid: {
       initial: 'fresh',
@@ -120,7 +120,7 @@ export const order = setup({
         reminded: {},
       },
       on: { pay: 'charging', cancel: 'cancelled' },
-      after: { patience: 'cancelled' },
+      after: { patience: { target: 'cancelled', actions: assign({ problem: 'expired' }) } },
     },
     // Only `settled` says how the charge has ended, and it may come before the call returns.
     charging: {

@@ -32,7 +32,7 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
   /** The refunded cents, by order. */
   const refunds = new Map<string, number>();
   const parcels = new Set<string>();
-  /** The orders whose next parcel is refused. */
+  /** The orders whose parcels are refused. */
   const undeliverable = new Set<string>();
   const closed = new AbortController();
 
@@ -70,7 +70,7 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
     },
     'POST /dispatch': async ({ body }) => {
       const { order, extra } = v.parse(Parcel, body);
-      if (undeliverable.delete(order)) throw new HttpError(422, 'the address is unknown');
+      if (undeliverable.has(order)) throw new HttpError(422, 'the address is unknown');
       parcels.add(`${order} ${extra}`);
     },
     'POST /remind': async ({ body }) => console.log('A reminder is mailed:', body),

@@ -11,7 +11,7 @@ import { reportKind, shipmentKind, showKind } from './kinds.ts';
 import { pageFile } from './page/files.ts';
 import { startProvider } from './provider.ts';
 import { type Release, routesOf } from './routes.ts';
-import { addSamples } from './samples.ts';
+import { addSamples, UNDELIVERABLE } from './samples.ts';
 import { services } from './services.ts';
 
 /** `serveOrders` is all that differs between the versions. */
@@ -25,6 +25,8 @@ export async function runShop(serveOrders: () => Release): Promise<void> {
   const shops: string[] = [];
   const standIn = PROVIDER_URL ? null : await startProvider(shops);
   services.url = standIn?.url ?? PROVIDER_URL ?? '';
+  // This precedes the start of the node, at which the shipments of incomplete samples continue.
+  if (values.samples) for (const id of UNDELIVERABLE) standIn?.undeliverable.add(id);
 
   // The processes of one database find each other there.
   await Cluster.start({
@@ -54,10 +56,12 @@ export async function runShop(serveOrders: () => Release): Promise<void> {
   const mounts = new Map(Object.entries({ api: toNode(api), ops: toNode(ops), '': page, page }));
   const server = await listen(Number(PORT), routesOf(release, shows, database), mounts);
   shops.push(server.url);
-  if (values.samples && standIn) await addSamples(standIn.undeliverable);
+  if (values.samples && standIn) await addSamples(standIn.refunds);
+  standIn?.undeliverable.clear();
   console.log(`The shop is open at ${server.url}\nIts console is at ${server.url}/ops`);
 
-  await new Promise((stop) => process.once('SIGINT', stop).once('SIGTERM', stop));
+  // npm repeats a Ctrl-C. With `once`, that second signal would kill the process during its stop.
+  await new Promise((stop) => process.on('SIGINT', stop).on('SIGTERM', stop));
   api.close();
   await server.close();
   await Cluster.stop();

@@ -1,5 +1,7 @@
 /** examples/shop as its README starts it, and on two processes that are killed and replaced. */
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import pg from 'pg';
@@ -11,6 +13,7 @@ import { ROOT } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
+import { AN_HOUR_LATER } from './pages.ts';
 
 interface Step {
   readonly seq: number;
@@ -98,22 +101,77 @@ test('the shop starts on SQLite, sells seats as its README says, and stops', asy
   expect(shop.stderr).toBe('');
 });
 
-test('the console of `npm run shop` shows a sample order that is blocked by a halted shipment, and retrying the shipment unblocks it', async () => {
+/** Runs what `npm run shop` runs, with further flags for Node.js. */
+async function runScript(file: string, flags: readonly string[] = []): Promise<Program> {
   const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const args = ['--import', ...scripts.shop.split(' '), join(newFolder(), 'shop.db')];
-  const shop = run(args, { PORT: '0', CLUSTER_PORT: `${await freePort()}` });
+  const args = [...flags, ...scripts.shop.split(' ').slice(1), file];
+  return run(args, { PORT: '0', CLUSTER_PORT: `${await freePort()}` });
+}
+
+/** The flags for a shop that is killed when it first sends a request to this path. */
+function killedAt(path: string): string[] {
+  const code = `const { fetch } = globalThis;
+    globalThis.fetch = (url, request) =>
+      String(url).endsWith('${path}') ? process.kill(process.pid, 'SIGKILL') : fetch(url, request);`;
+  return ['--import', `data:text/javascript,${encodeURIComponent(code)}`];
+}
+
+test('the shop stops although a client keeps a connection busy', async () => {
+  const shop = await runScript(join(newFolder(), 'shop.db'));
   const [ops = ''] = await shop.until(/http:\S+\/ops/);
-  const order = async () => {
-    const response = await fetch(`${ops}/api/instance?machine=entity:orders&key=o-109`);
-    return ((await response.json()) as Live<InstanceView>).view;
-  };
-  const error = 'The provider answers /dispatch with 422';
-  await expect.poll(order).toMatchObject({ state: 'cancelling', blocker: { error } });
-  const query = `machine=entity:shipments&key=${Object((await order())?.blocker).key}`;
-  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
-  expect((await fetch(`${ops}/api/retry?${query}`, post)).status).toBe(200);
-  await expect.poll(order).toMatchObject({ state: 'refunded', blocker: null });
+  const socket = connect(Number(new URL(ops).port), '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  const head = 'GET /orders HTTP/1.1\r\nhost: shop\r\n';
+  socket.write(`${head}\r\n${head}`);
+  await once(socket, 'data');
+  const polls = setInterval(() => socket.write(`\r\n${head}`), 500);
+  onTestFinished(() => clearInterval(polls));
+  shop.child.kill('SIGINT');
+  expect(await shop.exit(), shop.log).toBe(0);
 });
+
+test('a second shop stops cleanly, although npm repeats its Ctrl-C', async () => {
+  const file = join(newFolder(), 'shop.db');
+  const first = await runScript(file);
+  await first.until(/The shop is open/);
+  const code = `const { prototype } = (await import('node:http')).Server;
+    const { close } = prototype;
+    prototype.close = function () { process.kill(process.pid, 'SIGINT'); return close.call(this); };`;
+  const second = await runScript(file, [
+    '--import',
+    `data:text/javascript,${encodeURIComponent(code)}`,
+  ]);
+  await second.until(/The shop is open/);
+  second.child.kill('SIGINT');
+  expect([await second.exit(), second.stderr]).toEqual([0, '']);
+});
+
+test.each([
+  ['a first start', null, []],
+  ['a kill at its first charge', '/charge', []],
+  ['a kill at its first parcel', '/dispatch', []],
+  ['a kill at its first refund, and an hour’s pause', '/refund', AN_HOUR_LATER],
+])(
+  'after %s, the console of `npm run shop` shows a sample order that is blocked by a halted shipment, and retrying the shipment unblocks it',
+  async (_, path, flags) => {
+    const file = join(newFolder(), 'shop.db');
+    if (path) expect(await (await runScript(file, killedAt(path))).exit()).toBe('SIGKILL');
+    const shop = await runScript(file, flags);
+    const [ops = ''] = await shop.until(/http:\S+\/ops/);
+    const invoices = () => call<unknown[]>([new URL(ops).origin], 'admin', 'GET /admin/invoices');
+    await expect.poll(invoices).toHaveLength(27);
+    const order = async () => {
+      const response = await fetch(`${ops}/api/instance?machine=entity:orders&key=o-109`);
+      return ((await response.json()) as Live<InstanceView>).view;
+    };
+    const error = 'The provider answers /dispatch with 422';
+    await expect.poll(order).toMatchObject({ state: 'cancelling', blocker: { error } });
+    const query = `machine=entity:shipments&key=${Object((await order())?.blocker).key}`;
+    const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+    expect((await fetch(`${ops}/api/retry?${query}`, post)).status).toBe(200);
+    await expect.poll(order).toMatchObject({ state: 'refunded', blocker: null });
+  },
+);
 
 describePostgres('the shop on two processes', () => {
   const ROUNDS = ['a', 'b', 'c', 'd'];

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { Cluster } from 'chartmesh';
 import { rooms } from 'chartmesh/rooms';
 import { expose, web } from 'chartmesh/web';
@@ -21,9 +22,10 @@ await Cluster.start({
 export const tables = rooms(Cluster, { name: 'tables', machine });
 
 export const api = web({
+  // Replace this with your login. The browser's secret distinguishes two players with one name.
   caller({ headers }) {
-    const id = headers.get('x-user') ?? ''; // Replace this with your login.
-    return NAME.test(id) ? { id } : null;
+    const [name, secret] = [headers.get('x-user') ?? '', headers.get('x-secret')];
+    return NAME.test(name) && secret ? { id: `${name}#${hash('sha256', secret)}` } : null;
   },
   kinds: {
     tables: expose(tables, {
@@ -36,6 +38,7 @@ export const api = web({
       shared: ['round', 'online'],
       view: ({ caller, value, context: { votes } }) => ({
         deck: DECK,
+        me: caller.id,
         votes: votes.map(({ by, card }) => ({
           by,
           card: value === 'revealed' || by === caller.id ? card : null,

@@ -4,9 +4,17 @@ import { type ReactNode, useEffect, useState } from 'react';
 
 export const user = new URLSearchParams(location.search).get('user') ?? '';
 
+/** All tabs of a browser share this secret, and so share the seat of a name. */
+localStorage.secret ??= crypto.randomUUID();
+export const headers = () => ({ 'x-user': user, 'x-secret': localStorage.secret });
+
+/** The id of a player is a name, `#` and the hash of the secret. */
+const nameOf = (id: string) => id.replace(/#.*/, '');
+
 type Votes = readonly { by: string; card: number | null }[];
 
 interface FeltProps {
+  me: string;
   round: number;
   online: readonly string[];
   votes: Votes;
@@ -14,8 +22,8 @@ interface FeltProps {
   children: ReactNode;
 }
 
-export function Felt({ round, online, votes, isRevealed, children }: FeltProps) {
-  const names = [...new Set([...online, ...votes.map(({ by }) => by)])].sort();
+export function Felt({ me, round, online, votes, isRevealed, children }: FeltProps) {
+  const ids = [...new Set([...online, ...votes.map(({ by }) => by)])].sort();
   return (
     <section className="felt" data-revealed={isRevealed}>
       <header>
@@ -24,15 +32,17 @@ export function Felt({ round, online, votes, isRevealed, children }: FeltProps) 
         <span>{online.length} online</span>
       </header>
       <ul>
-        {names.map((name) => (
-          <li key={name} data-online={online.includes(name)}>
-            <Card name={name} card={votes.find(({ by }) => by === name)?.card} />
-            <span className="name">{online.includes(name) ? name : `${name} (left)`}</span>
+        {ids.map((id) => (
+          <li key={id} data-online={online.includes(id)} aria-current={id === me}>
+            <Card name={nameOf(id)} card={votes.find(({ by }) => by === id)?.card} />
+            <span className="name">
+              {online.includes(id) ? nameOf(id) : `${nameOf(id)} (left)`}
+            </span>
           </li>
         ))}
       </ul>
       <output>
-        {isRevealed ? resultOf(votes, names.length) : `${votes.length} of ${names.length} voted`}
+        {isRevealed ? resultOf(votes, ids.length) : `${votes.length} of ${ids.length} voted`}
       </output>
     </section>
   );
@@ -67,14 +77,15 @@ export function Countdown({ due, now }: { due: number | undefined; now: () => nu
 }
 
 interface HandProps {
+  me: string;
   deck: readonly number[];
   votes: Votes;
   disabled: boolean;
   onPlay: (card: number) => void;
 }
 
-export function Hand({ deck, votes, disabled, onPlay }: HandProps) {
-  const own = votes.find(({ by }) => by === user)?.card;
+export function Hand({ me, deck, votes, disabled, onPlay }: HandProps) {
+  const own = votes.find(({ by }) => by === me)?.card;
   return (
     <fieldset disabled={disabled}>
       <legend>Your estimate, {user}</legend>
@@ -132,5 +143,5 @@ export function Notice({ status, stale, pending, failure }: NoticeProps) {
     return <p role="status">{pending.length > 0 && 'Sending…'}</p>;
   }
   if (failure.delivered === 'maybe') return <p role="status">Your click is not confirmed yet.</p>;
-  return <p role="alert">That has failed: {failure.reason}</p>;
+  return <p role="alert">That has failed. Please try again.</p>;
 }

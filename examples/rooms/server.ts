@@ -19,10 +19,19 @@ const files = new Map([
 // The node starts after the build, so that a typo in the page cannot lose any rooms.
 const { api, tables } = await import('./api.ts');
 
-/** `list` returns whole contexts, so the lobby picks the fields that everybody may see. */
+const PAGE_SIZE = 1_000;
+const LOBBY_SIZE = 20;
+
+/** Lists the fullest tables. `list` sorts by key, so any of its pages may contain one of them. */
 async function lobby(): Promise<Response> {
-  const found = await tables.list();
-  return Response.json(found.map(({ key, context }) => ({ key, online: context.online.length })));
+  const all: { key: string; online: number }[] = [];
+  for (let hasMore = true; hasMore;) {
+    const page = await tables.list({ after: all.at(-1)?.key, limit: PAGE_SIZE });
+    // `list` returns whole contexts, so pick the fields that everybody may see.
+    all.push(...page.map(({ key, context }) => ({ key, online: context.online.length })));
+    hasMore = page.length === PAGE_SIZE;
+  }
+  return Response.json(all.sort((a, b) => b.online - a.online).slice(0, LOBBY_SIZE));
 }
 
 async function route(request: Request): Promise<Response> {

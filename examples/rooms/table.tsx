@@ -2,15 +2,19 @@ import { useSelector } from '@xstate/react';
 import { connect } from 'chartmesh/client';
 import { useEffect } from 'react';
 import type { api } from './api.ts';
-import { Actions, Countdown, Felt, Hand, Notice, Restart, user } from './parts.tsx';
+import { Actions, Countdown, Felt, Hand, headers, Notice, Restart } from './parts.tsx';
 
-const client = connect<typeof api>('/api', { headers: () => ({ 'x-user': user }) });
+const client = connect<typeof api>('/api', { headers });
 
 export function Table({ name }: { name: string }) {
   const table = client.entity('tables', name);
   const state = useSelector(table, (snapshot) => snapshot);
   useEffect(() => {
-    if (state.status === 'missing' && !state.stale) table.create().catch(console.error);
+    if (state.status !== 'missing' || state.stale) return;
+    const create = () => table.create().catch(console.error);
+    void create();
+    const retries = setInterval(create, 3_000);
+    return () => clearInterval(retries);
   }, [table, state.status, state.stale]);
 
   const { context } = state;

@@ -10,6 +10,8 @@ import { createActor, SimulatedClock } from 'xstate';
 import { machine } from '../../examples/rooms/room.ts';
 import { spawn } from '../../harness/child-process.mjs';
 import { blockOf, fileNameOf } from '../../harness/manual/blocks.ts';
+import { connect as connectClient } from '../../src/client/index.ts';
+import type { Handler } from '../../src/web/index.ts';
 import { ROOT } from '../package/packed.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
@@ -185,6 +187,40 @@ describeBrowser('planning poker', () => {
     },
   );
 
+  /** Opens the same seat at another origin, which needs a copy of the browser's secret. */
+  async function secondTab(first: Page, origin: string): Promise<Page> {
+    const page = await open(origin);
+    await page.evaluate(`localStorage.secret = '${await first.evaluate('localStorage.secret')}'`);
+    await page.goto(origin + new URL(first.url()).search);
+    return page;
+  }
+
+  test('two people with one name get two seats and cannot see each other’s card, and a second tab shares its seat', async () => {
+    const seat = (user: string) => open(`${example.url}/?table=twins&user=${user}`);
+    const [ann, other, bob] = [await seat('ann'), await seat('ann'), await seat('bob')];
+    const tab = await ann.context().newPage();
+    await tab.goto(ann.url());
+    await sees(bob, '3 online');
+    await click(ann, '8');
+    await sees(other, '1 of 3 voted');
+    const faces = (page: Page) =>
+      page.locator('.card.shown, [aria-pressed=true]').allTextContents();
+    await expect.poll(() => faces(tab)).toEqual(['8', '8']);
+    await expect.poll(() => faces(other)).toEqual([]);
+    await click(other, '3');
+    await sees(bob, '2 of 3 voted');
+    await expect.poll(() => ann.locator('[aria-current=true] .card').textContent()).toBe('8');
+    await picture(ann, 'poker-one-name');
+  });
+
+  test('a table whose creation has failed is created by a later attempt', async () => {
+    const ann = await open(example.url);
+    await failNext(ann, 'create', 'failed', 'no');
+    await ann.goto(`${example.url}/?table=retried&user=ann`);
+    await sees(ann, '1 online');
+    await expectNotices(ann, '');
+  });
+
   async function pair(table: string) {
     const seat = (user: string) => open(`${example.url}/?table=${table}&user=${user}`);
     const pages = [await seat('ann'), await seat('bob')] as const;
@@ -213,7 +249,7 @@ describeBrowser('planning poker', () => {
     const [ann, bob] = await pair('race');
     await failNext(ann, 'ask', 'forbidden', 'no');
     await click(ann, '1');
-    await expectNotices(ann, 'That has failed: forbidden');
+    await expectNotices(ann, 'That has failed. Please try again.');
     await failNext(ann, 'ask', 'refused', 'no');
     await click(ann, '1');
     await expectNotices(ann, '');
@@ -230,7 +266,7 @@ describeBrowser('planning poker', () => {
     await sees(ann, '1 online');
     await failNext(ann, 'ask', 'forbidden', 'no');
     await click(ann, '1');
-    await expectNotices(ann, 'That has failed: forbidden');
+    await expectNotices(ann, 'That has failed. Please try again.');
     network.set('down');
     await expectNotices(ann, 'Connecting…');
   });
@@ -244,7 +280,7 @@ describeBrowser('planning poker', () => {
     },
   );
 
-  test('a table that a crash has reset says so until its next round', PATIENT, async () => {
+  async function loneServer() {
     const ports = { HTTP_PORT: `${await freePort()}`, NODE_PORT: `${await freePort()}` };
     const env = { ...process.env, ...ports, CHARTMESH_SECRET: 'the secret of a lone poker server' };
     const start = async () => {
@@ -256,8 +292,32 @@ describeBrowser('planning poker', () => {
       await server.until(/ready/);
       return server;
     };
-    const server = await start();
-    const ann = await open(`http://127.0.0.1:${ports.HTTP_PORT}/?table=crash&user=ann`);
+    return { start, server: await start(), url: `http://127.0.0.1:${ports.HTTP_PORT}` };
+  }
+
+  test(
+    'the lobby lists an occupied table first, although 1,010 empty ones precede its key',
+    PATIENT,
+    async () => {
+      const { url } = await loneServer();
+      for (let index = 0; index < 1_010; index++) {
+        const headers = () => ({ 'x-user': `user-${index}`, 'x-secret': 'secret' });
+        await connectClient<Handler>(`${url}/api`, { headers })
+          .entity('tables', `empty-${index}`)
+          .create(undefined);
+      }
+      await sees(await open(`${url}/?table=occupied&user=ann`), '1 online');
+      const lobby = await open(url);
+      await expect
+        .poll(() => lobby.locator('.open').first().textContent())
+        .toBe('occupied 1 online');
+      await picture(lobby, 'poker-lobby');
+    },
+  );
+
+  test('a table that a crash has reset says so until its next round', PATIENT, async () => {
+    const { start, server, url } = await loneServer();
+    const ann = await open(`${url}/?table=crash&user=ann`);
     await click(ann, '5');
     await expectCards(ann, 'ann: 5');
     await expectNotices(ann, '');
@@ -291,7 +351,7 @@ describeBrowser('planning poker', () => {
         ]);
         const [ann, bob, cy, di] = players;
         // A second tab uses the example's own balancer.
-        const pages = [...players, await seat(example.url, 'ann')];
+        const pages = [...players, await secondTab(ann, example.url)];
         const onAll = <T>(act: (page: Page) => Promise<T>) => Promise.all(pages.map(act));
         const settled = () =>
           onAll((page) => page.locator('[role=status]:empty').waitFor({ state: 'attached' }));

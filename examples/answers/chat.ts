@@ -8,10 +8,12 @@ import { startNode } from './node.ts';
 const Part = z.object({ type: z.string(), text: z.string().default('') });
 const Role = z.enum(['user', 'assistant']);
 const Message = z.object({ id: z.string().min(1), role: Role, parts: z.array(Part) });
+const endsWithText = (all: z.infer<typeof Message>[]) =>
+  all.at(-1)?.parts.some(({ text }) => text.trim());
 /** What `useChat` posts: the id of the chat, and its messages, of which the last is the question. */
 const Post = z.object({
   id: z.string(),
-  messages: z.array(Message).min(1),
+  messages: z.array(Message).refine(endsWithText, 'The question is blank.'),
   trigger: z.string().optional(),
   messageId: z.string().optional(),
 });

@@ -140,7 +140,7 @@ async function survivesAll(front: (ports: readonly [number, number]) => Promise<
   };
 
   const [kept, stopped, closed] = [await askIn('kept'), await askIn('stop'), await askIn('closed')];
-  await expect.poll(() => kept.tab.textContent('#tool')).toBe('{"id":"o-17","status":"shipped"}');
+  await expect.poll(() => kept.tab.textContent('#tool')).toBe('Looked up order o-17: shipped');
   await kept.tab.reload();
   const second = await open(kept.tab.url());
   kept.model.write(' two');
@@ -193,7 +193,7 @@ describe('the example with answers', () => {
     const [url] = await launcher.until(/http:[/\d.:]+/);
     expect(await (await fetch(url)).text()).toContain('Ask about your order');
     expect(await (await ask(url, 'Where is it?')).text()).toMatch(/ shipped\..*"finish".*DONE/s);
-    expect((await ask(url, '')).status).toBe(400);
+    for (const blank of ['', '  ']) expect((await ask(url, blank)).status).toBe(400);
     expect((await fetch(`${url}/api/chat/${randomUUID()}/stream`)).status).toBe(204);
     await expectCleanStop(launcher, 0);
   });
@@ -382,6 +382,48 @@ describe('the example with answers', () => {
     );
 
     describeBrowser('the page', () => {
+      test(
+        'refuses a blank question, reports a lost Stop, and stops an answer that six tabs read',
+        LONG,
+        async () => {
+          const { url, runs, callOf } = await startPair();
+          const browser = await openBrowser();
+          onTestFinished(() => browser.close());
+          // The tabs of one profile share its six connections.
+          const profile = await browser.newContext();
+          const open = async (address: string) => {
+            const page = await profile.newPage();
+            await page.goto(address);
+            return page;
+          };
+          const tab = await open(url);
+          await tab.fill('input', '  ');
+          await tab.click('#ask');
+          await tab.locator('input:invalid:focus').waitFor();
+          await tab.fill('input', 'Shipped');
+          await tab.click('#ask');
+          const model = await callOf('Shipped');
+          model.write('Your order');
+
+          await tab.route('**/stop?*', (route) => route.abort(), { times: 1 });
+          await tab.click('#stop');
+          await expect
+            .poll(() => tab.textContent('#problem'))
+            .toBe('Stop was not confirmed. If the answer continues, press Stop again.');
+          model.write(' has');
+          await expectShown([tab], 'Your order has', 'Answering');
+          await picture(tab, 'answers-lost-stop');
+
+          const tabs = [tab, ...(await Array.fromAsync(range(5), () => open(tab.url())))];
+          await expectShown(tabs, 'Your order has', 'Answering');
+          await tab.click('#stop');
+          await expectShown(tabs, 'Your order has', 'Stopped');
+          await expect.poll(() => tab.textContent('#problem')).toBe('');
+          await expect.poll(() => model.destroyed).toBe(true);
+          expect(runs).toEqual(['Shipped']);
+        },
+      );
+
       test(
         'asks once for a double click, keeps its question in a reload, resumes after a lost connection, and follows its address',
         LONG,

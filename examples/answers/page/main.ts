@@ -4,6 +4,7 @@ import { DefaultChatTransport, generateId, type UIMessage, type UIMessageChunk }
 const element = <T extends HTMLElement>(selector: string) => document.querySelector(selector) as T;
 const [tool, text, status] = [element('#tool'), element('#text'), element('#status')];
 const [ask, stop] = [element<HTMLButtonElement>('#ask'), element<HTMLButtonElement>('#stop')];
+const problem = element('#problem');
 const input = element<HTMLInputElement>('input');
 
 const address = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
@@ -17,6 +18,12 @@ const transport = new DefaultChatTransport({
   prepareReconnectToStreamRequest: () => ({ api: urlOf('stream') }),
 });
 
+/** Describes the result of `findOrder`, which is the only tool. */
+function describe(output: unknown): string {
+  const order = output as { id: string; status: string };
+  return `Looked up order ${order.id}: ${order.status}`;
+}
+
 /** Shows an answer from its start, and returns its outcome, or nothing if the connection broke. */
 async function read(stream: ReadableStream<UIMessageChunk> | null, signal: AbortSignal) {
   if (!stream) return 'This answer is not available. Please ask again.';
@@ -24,7 +31,7 @@ async function read(stream: ReadableStream<UIMessageChunk> | null, signal: Abort
     signal.throwIfAborted();
     if (chunk.type === 'start') for (const part of [tool, text]) part.textContent = '';
     if (chunk.type === 'text-delta') text.append(chunk.delta);
-    if (chunk.type === 'tool-output-available') tool.append(JSON.stringify(chunk.output));
+    if (chunk.type === 'tool-output-available') tool.append(describe(chunk.output));
     // A proxy can make a broken connection look complete, so only these chunks end an answer.
     if (chunk.type === 'finish') return 'Complete';
     if (chunk.type === 'abort') return 'Stopped';
@@ -38,18 +45,28 @@ function setStatus(message: string, { isBusy = false, canStop = false } = {}): v
   if (status.textContent !== message) status.textContent = message;
   ask.disabled = isBusy;
   stop.disabled = !canStop;
+  if (!isBusy) problem.textContent = '';
 }
 
-let showing = new AbortController();
+let current = new AbortController();
+
+/** Aborts the page's current request, and returns the signal for the next one. */
+function disconnect(): AbortSignal {
+  current.abort();
+  current = new AbortController();
+  return current.signal;
+}
 
 /** Shows the answer that the address names. With `message`, it first asks that question. */
-async function show(message?: UIMessage): Promise<void> {
-  showing.abort();
-  showing = new AbortController();
-  const { signal } = showing;
-  const { chat, prompt } = address();
-  input.value = prompt ?? input.defaultValue;
-  for (const part of [tool, text]) part.textContent = '';
+function show(message?: UIMessage): void {
+  input.value = address().prompt ?? input.defaultValue;
+  for (const part of [tool, text, problem]) part.textContent = '';
+  void follow(message);
+}
+
+async function follow(message?: UIMessage): Promise<void> {
+  const signal = disconnect();
+  const { chat } = address();
   if (!chat) return setStatus('');
   setStatus('Connecting…', { isBusy: true });
   const call = { chatId: chat, abortSignal: signal, messageId: undefined };
@@ -69,12 +86,23 @@ async function show(message?: UIMessage): Promise<void> {
   if (!signal.aborted) setStatus('There is no connection. Please reload the page.');
 }
 
+stop.onclick = async () => {
+  // HTTP/1.1 allows six connections to a host, and the streams of six tabs would take them all.
+  const replaced = disconnect();
+  problem.textContent = '';
+  setStatus('Stopping…', { isBusy: true });
+  const request = { method: 'POST', signal: AbortSignal.timeout(5_000) };
+  const response = await fetch(urlOf('stop'), request).catch(() => null);
+  if (replaced.aborted) return;
+  if (response?.ok) return setStatus('Stopped');
+  problem.textContent = 'Stop was not confirmed. If the answer continues, press Stop again.';
+  await follow();
+};
 element('form').onsubmit = (event) => {
   event.preventDefault();
   const [chat, question, prompt] = [crypto.randomUUID(), generateId(), input.value];
   history.pushState(null, '', `#${new URLSearchParams({ chat, question, prompt })}`);
-  void show({ id: question, role: 'user', parts: [{ type: 'text', text: prompt }] });
+  show({ id: question, role: 'user', parts: [{ type: 'text', text: prompt }] });
 };
-stop.onclick = () => fetch(urlOf('stop'), { method: 'POST' }).catch(console.error);
 addEventListener('hashchange', () => show());
-void show();
+show();

@@ -51,6 +51,11 @@ const EXEMPTIONS: Lists = {
     'durable/entities/kept-outputs.test.ts > an output that is not plain data is not stored at a halt',
     'durable/entities/kept-outputs.test.ts > a halted entity stores at most 4 MiB of outputs',
   ],
+  'a retry prints its outcome': [
+    'cli/operate/many.test.ts > `retry --restart` stops an invocation that hangs',
+    'cli/selection/selecting.test.ts > a bulk `retry --restart --state` skips halted entities',
+    'cli/selection/selecting.test.ts > a bulk command for all kinds fails if the only node',
+  ],
   'a stop waits for queued messages': [
     'actors/last-words.test.ts > the queue for a node on a slow link delays a stop only up to the timeout',
     'api/orderly-stop.test.ts > while a node stops gracefully idle actors add no time to the stop',

@@ -93,7 +93,9 @@ describeBrowser('the console in a browser', () =>
         ]);
         await click(page, 'Retry');
         await confirm(page, 'Retry');
-        await shows('dialog [role=alert]').toEqual([`The entity has halted again: ${FRAUD_ERROR}`]);
+        await shows('dialog [role=alert]').toEqual([
+          expect.stringContaining(`The entity has halted again: ${FRAUD_ERROR}`),
+        ]);
         await confirm(page, 'Close');
         for (const { outage } of [a, b]) outage.isOn = false;
         await click(page, 'Retry');

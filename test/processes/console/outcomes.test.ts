@@ -210,7 +210,7 @@ describeBrowser('the outcomes of actions in the console', () =>
     });
 
     test('blocked entities are a problem and a mark, and their number is not known while a node is silent', async () => {
-      const { block, freezePeer, open, page, shows } = await start();
+      const { block, freezePeer, open, shows } = await start();
       await block('a');
       await open('');
       await shows('.problems strong').toContain('orders: 1 blocked');

@@ -121,7 +121,7 @@ describeBrowser('the page of the shop', () => {
     // Open pages do not keep the shop from stopping, and show that it is offline.
     shop.child.kill('SIGTERM');
     expect(await shop.exit(), shop.log).toBe(0);
-    await expect.poll(() => texts(first, '.link')).toEqual(['Reconnecting…']);
+    await expect.poll(() => texts(first, '.link')).toEqual(['Offline']);
     await picture(ben, 'shop-offline');
     expect([shop.stderr, errors, [...origins]]).toEqual(['', [], [url]]);
   });

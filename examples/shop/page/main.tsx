@@ -11,7 +11,7 @@ const CONNECTION_TEXTS = {
   connecting: 'Connecting…',
   live: 'Live',
   polling: 'Live',
-  offline: 'Reconnecting…',
+  offline: 'Offline',
 };
 
 function Page() {

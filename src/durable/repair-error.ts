@@ -47,3 +47,15 @@ export class RepairError extends ReasonError<RepairErrorReason> {
     this.entity = entity;
   }
 }
+
+/** The message for the reason `halted_again`. */
+export function haltedText(entity: string, outcome: string): string {
+  return `${entity} has halted again, and the repair ${outcome}`;
+}
+
+/** Whether the entity has halted again with a repair that is known to be stored. */
+export function isStoredRepair(error: unknown): boolean {
+  return (
+    error instanceof RepairError && error.message.startsWith(haltedText(error.entity, 'is stored'))
+  );
+}

@@ -7,7 +7,7 @@ import { DEBOUNCED_SUFFIX } from '../durable/record/debounced-parent.ts';
 import { fieldsOf } from '../fields.ts';
 import { failureIn } from '../inventory/failed-jobs.ts';
 import type { Clock } from '../ports.ts';
-import type { Fate } from '../support/fates.ts';
+import { type Fate, isUnderWay } from '../support/fates.ts';
 import { pause } from '../support/timers.ts';
 import type { Handle } from './handles.ts';
 
@@ -18,6 +18,8 @@ const POLL_MS = 100;
 const AT_ONCE = 32;
 /** A frozen node must not hold back the report. */
 const BRIEFLY = { timeoutMs: 2_000 };
+/** After this many batches with a read that has timed out, the other entities are not read. */
+const MAX_SLOW_BATCHES = 3;
 
 export interface Observer {
   readonly clock: Clock;
@@ -31,7 +33,8 @@ export async function fatesOf(
   keys: readonly string[],
 ): Promise<Map<string, Fate>> {
   const fates = new Map<string, Fate>(keys.map((key) => [key, 'unknown']));
-  for (let at = 0; at < keys.length; at += AT_ONCE) {
+  let slowBatches = 0;
+  for (let at = 0; at < keys.length && slowBatches < MAX_SLOW_BATCHES; at += AT_ONCE) {
     const some = keys.slice(at, at + AT_ONCE);
     const busy = await busyAmong(observer, kind, some).catch(() => null);
     // Each further read would wait for its timeout too.
@@ -40,7 +43,10 @@ export async function fatesOf(
       const fate = await fateOf(observer, kind, key).catch(() => 'unknown' as const);
       fates.set(key, fate === 'wentOn' && busy.has(key) ? 'running' : fate);
     };
+    const begun = observer.clock.now();
     await Promise.all(some.map(read));
+    const isSlow = observer.clock.now() - begun >= BRIEFLY.timeoutMs / 2;
+    if (isSlow && some.some((key) => fates.get(key) === 'unknown')) slowBatches += 1;
   }
   return fates;
 }
@@ -55,7 +61,7 @@ export async function settledFatesOf(
   const until = clock.now() + SETTLE_MS;
   const fates = await fatesOf(observer, kind, keys);
   for (;;) {
-    const running = keys.filter((key) => fates.get(key) === 'running');
+    const running = keys.filter((key) => isUnderWay(fates.get(key)));
     if (running.length === 0 || clock.now() >= until) return fates;
     await pause(clock, POLL_MS);
     for (const [key, fate] of await fatesOf(observer, kind, running)) fates.set(key, fate);
@@ -75,16 +81,22 @@ async function busyAmong({ handleOf }: Observer, kind: string, keys: readonly st
 
 async function fateOf(observer: Observer, kind: string, key: string): Promise<Fate> {
   const snapshot = await (await observer.handleOf(kind)).get(key).snapshot(BRIEFLY);
-  if (snapshot === undefined) return 'unknown';
+  if (snapshot === undefined) return 'deleted';
   const { halted, parent, value } = fieldsOf(snapshot);
   if (typeof halted === 'string') return 'haltedAgain';
-  if (kind.endsWith(DEBOUNCED_SUFFIX) && value === 'stale') return 'failedAgain';
+  if (kind.endsWith(DEBOUNCED_SUFFIX)) {
+    if (value === 'stale' || value === 'refused') return 'failedAgain';
+    // The key starts its new job only after `quietMs`.
+    if (value === 'waiting') return 'waiting';
+  }
   if (failureIn(snapshot, null) !== undefined) {
     // A failed job of a debounced key stays as it is, and the key starts another one.
     const [, ofKind = '', ofKey = ''] = /^([^/]*)\/(.*)$/s.exec(String(parent)) ?? [];
     return ofKind.endsWith(DEBOUNCED_SUFFIX) ? fateOf(observer, ofKind, ofKey) : 'failedAgain';
   }
   const { steps = [], questions = [] }: OpenWork = snapshot;
-  if (questions.length > 0 || steps.some(({ status }) => status !== 'paused')) return 'running';
+  if (steps.some(({ status }) => status === 'running')) return 'running';
+  // A limit may be paused, and a child may have halted, so neither counts as running.
+  if (questions.length > 0 || steps.some(({ status }) => status !== 'paused')) return 'waiting';
   return steps.length > 0 ? 'inBackoff' : 'wentOn';
 }

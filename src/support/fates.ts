@@ -6,15 +6,21 @@ const WORDS = {
   failedAgain: 'failed again',
   inBackoff: 'waiting for another attempt',
   running: 'still running',
+  waiting: 'still waiting',
+  deleted: 'deleted since',
   unknown: 'not known',
 } as const;
 
 export type Fate = keyof typeof WORDS;
 export type FateCounts = Readonly<Partial<Record<Fate, number>>>;
 
+/** Whether the outcome may be known in a moment. */
+export const isUnderWay = (fate: Fate | undefined): boolean =>
+  fate === 'running' || fate === 'waiting';
+
 /** Whether the entity may still go on or halt without anybody's help. */
 export const isOpen = (fate: Fate): boolean =>
-  fate === 'running' || fate === 'inBackoff' || fate === 'unknown';
+  isUnderWay(fate) || fate === 'inBackoff' || fate === 'unknown';
 
 export function countFates(fates: Iterable<Fate>): FateCounts {
   const counts: Partial<Record<Fate, number>> = {};
@@ -46,6 +52,8 @@ export function fateSentence(fate: Fate): string {
     failedAgain: 'It has failed again.',
     inBackoff: 'Its step has failed again, and waits for another attempt.',
     running: 'Its work is still running, so the outcome is not known yet.',
+    waiting: 'It is waiting, as for a permit or another entity, so the outcome is not known yet.',
+    deleted: 'It has been deleted since, by an operator or because it has finished.',
     unknown: 'It could not be read afterwards, so the outcome is not known yet.',
   }[fate];
 }

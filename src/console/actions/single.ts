@@ -5,7 +5,7 @@ import { isStillHalted } from '../../durable/entity/commands/still-halted.ts';
 import type { RepairPlan } from '../../durable/entity/repair/plan.ts';
 import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
-import { RepairError } from '../../durable/repair-error.ts';
+import { isStoredRepair, RepairError } from '../../durable/repair-error.ts';
 import { EntityError } from '../../errors/durable.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import { settledFateOf } from '../../operations/aftermath.ts';
@@ -202,7 +202,8 @@ export async function repair(call: Call, body: unknown): Promise<Outcome> {
   const confirm = (plan: RepairPlan) => plan.stamp === stamp;
   const options = { ...decisions, confirm, by: call.user.id };
   const repaired = await handle.repair(key, changes, options).catch((error: unknown) => {
-    if (!(error instanceof RepairError && error.reason === 'halted_again')) throw error;
+    // The page would say that the entity is changed.
+    if (!isStoredRepair(error)) throw error;
   });
   if (!repaired || repaired.applied) return aftermath(call);
   return confirm(repaired.plan)

@@ -1,6 +1,6 @@
 /** Code that handles a step's error reads its fields, which must not throw in turn. */
 import { fieldsOf } from '../fields.ts';
-import { isError, textOf } from './short-text.ts';
+import { safely, stringOf } from './explained-text.ts';
 
 /** The fields by which a thrown value decides whether and when its step is retried. */
 const RETRY_FIELDS = ['retryable', 'delivered', 'retryAfterMs'];
@@ -9,11 +9,13 @@ const FIELDS = ['name', 'message', 'stack', 'cause', 'code', ...RETRY_FIELDS];
 /** Returns the thrown value itself, unless reading it throws, as it does for a revoked Proxy. */
 export function readable(thrown: unknown): unknown {
   try {
-    isError(thrown);
+    // This throws for a Proxy whose prototype cannot be read.
+    void (thrown instanceof Error);
     for (const name of FIELDS) Reflect.get(fieldsOf(thrown), name);
     return thrown;
   } catch (failure) {
-    const error = new Error(`The step has thrown a value that cannot be read: ${textOf(failure)}`);
+    const why = safely(() => stringOf(failure));
+    const error = new Error(`The step has thrown a value that cannot be read: ${why}`);
     for (const name of RETRY_FIELDS) {
       try {
         const value = fieldsOf(thrown)[name];

@@ -126,11 +126,13 @@ function lossInItems(items: readonly unknown[]): string | null {
   return null;
 }
 
+/** A client calls these methods of a payload, so they are not meant to be sent. */
+const CALLED_METHODS = new Set(['validate', 'messageType', 'MessageType']);
+
 function lossInFields(record: object, names: readonly string[]): string | null {
   for (const name of names) {
     const field = Reflect.get(record, name);
-    // A client calls a payload's method `validate`, which is not meant to be sent.
-    const loss = name === 'validate' && typeof field === 'function' ? null : lossIn(field);
+    const loss = typeof field === 'function' && CALLED_METHODS.has(name) ? null : lossIn(field);
     if (loss !== null) return stepTo(name) + loss;
   }
   return null;

@@ -6,6 +6,7 @@ import { DeployGuard } from '../../../src/durable/serving/deploy-guard.ts';
 import type { StoreSession } from '../../../src/durable/store/entity-store.ts';
 import { asEntityStore, openSession } from '../../../src/durable/store/wrappers.ts';
 import { sampledEvidence } from '../../../src/durable/versions/evidence.ts';
+import { ServedCharts } from '../../../src/durable/versions/served-charts.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
 import { systemClock as clock } from '../../../src/system/clock.ts';
 import { systemRandom as random } from '../../../src/system/random.ts';
@@ -41,7 +42,10 @@ test('the machines of nodes that start together are all recorded', async () => {
   const { session, admit } = await guarded();
   await Promise.all(['a', 'b', 'c'].map(admit));
   const { rows } = await session.readRetention(['orders/fields']);
-  expect(JSON.parse(rows[0]?.body ?? '').fields['#hashes']).toHaveLength(3);
+  const { fields } = JSON.parse(rows[0]?.body ?? '');
+  const hasServed = (state: string) =>
+    new ServedCharts(definitionOf(orders({ [state]: {} })), fields, []).hasServed;
+  expect(['a', 'b', 'c', 'd'].map(hasServed)).toEqual([true, true, true, false]);
 });
 
 test('a crowded state gets only its share of the reads, and hides no other', async () => {

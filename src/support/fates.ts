@@ -38,10 +38,13 @@ export function fatesText(counts: FateCounts): string {
     .join(', ');
 }
 
-/** Describes a group of failures of an action, as in "4 halted again: no such street". */
+/**
+ * Describes a group of failures of an action, as in "4 halted at once: no such street". The group
+ * lacks the entities that halted after the reply, so it must not read like their total.
+ */
 export function failuresText(count: number, cause: string, isRetry: boolean): string {
   const halt = isRetry && /^halted: (.*)$/s.exec(cause)?.[1];
-  return `${count.toLocaleString('en')} ${halt ? `${WORDS.haltedAgain}: ${halt}` : `failed: ${cause}`}`;
+  return `${count.toLocaleString('en')} ${halt ? `halted at once: ${halt}` : `failed: ${cause}`}`;
 }
 
 /** The sentence for a single entity. */

@@ -37,8 +37,9 @@ test.for(DELAYS_MS)(
   'a bulk `retry` counts those that halt again after %i ms separately',
   async (ms) => {
     const cli = await depot(ms);
+    // Only those that halt before the reply have a line with their cause.
     expect((await cli('retry', 'parcels', '--halted')).stdout).toMatch(
-      /^10 of 10 entities retried\n {2}6 went on, 4 halted again\n/,
+      /^10 of 10 entities retried\n {2}6 went on, 4 halted again\n( {2}[1-4] halted at once: .*\n)?$/,
     );
     const { stdout } = await cli('retry', 'parcels', '--halted', '--json');
     expect(JSON.parse(stdout)).toMatchObject({ matched: 4, outcomes: { haltedAgain: 4 } });

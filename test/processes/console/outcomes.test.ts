@@ -136,7 +136,7 @@ describeBrowser('the outcomes of actions in the console', () =>
       await click(page, 'Retry all');
       await confirm(page, 'Retry 10 entities');
       await shows('dialog .warn').toEqual([
-        'For 10 entities of the last request, the outcome is not known yet.',
+        'For 10 entities of the last request, the outcome is not known yet. Continue sends it again for those that still match.',
       ]);
       await expect.poll(() => parcels.count({ in: 'done' })).toBe(6);
       await confirm(page, 'Continue');

@@ -85,7 +85,8 @@ export function BulkDialog(props: Props) {
         follow(part.resumed ?? []);
       }
       // The browser's Back button, for example, closes even a running dialog.
-      if (!isOpen.current) notify(`${verb}: ${tallyOf(sum, total)}.`);
+      const rest = sum.resumed ? ' Some may have halted or failed again, so look at the list.' : '';
+      if (!isOpen.current) notify(`${verb}: ${tallyOf(sum, total)}.${rest}`);
     } finally {
       setRunning(false);
     }
@@ -120,7 +121,7 @@ export function BulkDialog(props: Props) {
         </p>
       )}
       {doubted > 0 && (
-        <p class="callout warn">{`For ${counted(doubted, ...nouns)} of the last request, the outcome is not known yet.`}</p>
+        <p class="callout warn">{`For ${counted(doubted, ...nouns)} of the last request, the outcome is not known yet. Continue sends it again for those that still match.`}</p>
       )}
       {props.asksAboutOutputs && !result && batches.some(({ hasOutputs }) => hasOutputs) && (
         <OutputFields isForMany />

@@ -69,7 +69,10 @@ export function sampledEvidence(scan: Scan, session: StoreSession): Evidence {
   const { store, cluster, clock, random } = scan;
   let until: number | undefined;
   return {
-    ...{ store, cluster, clock, random },
+    store,
+    cluster,
+    clock,
+    random,
     maxEntities: MAX_ENTITIES,
     leases: async () => (await session.readRetention([])).leases,
     async *entities(kind, isAffected) {

@@ -134,8 +134,8 @@ export const WEB = {
    * sooner, and a client should not wait for the headers while a model thinks.
    */
   firstEventMs: 1_000,
-  /** `toNode` closes the socket of a client that reads nothing for this long. */
+  /** `toNode` closes a socket that stays full for this long. */
   stalledMs: 30_000,
-  /** Chunk size of `toNode`. A slow reader must take at least one chunk within `stalledMs`. */
+  /** Chunk size of `toNode`. A full socket must accept at least one chunk within `stalledMs`. */
   writeBytes: 65_536,
 } as const;

@@ -17,7 +17,8 @@ import { NodeWriter } from './node-writer.ts';
  * which is slower.
  *
  * `request.url` has the `Host` of the request, or `localhost` if that is invalid. `X-Forwarded-*`
- * is never used. A client that reads less than 64 kB in 30 s is disconnected.
+ * is never used. A client is disconnected if its socket stays full for 30 s. As with `sendEvents`,
+ * one that falls behind a large response must therefore read about 80 kB/s.
  */
 export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
   handler: (request: Request, req: TIncoming) => Promise<Response>,

@@ -55,9 +55,8 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  * post events. The returned object has the same methods and properties as `Cluster`.
  *
  * A guest does not handle keyed requests or run entities. It may run actors, but cannot register
- * names for them. A guest that runs actors keeps a link to every node. A guest can start, stop,
- * name or link actors on a node, or retry, repair or forget its entities, only if that node has
- * `guestsMayManage: true`.
+ * names for them. A guest that runs actors keeps a link to every node. It can manage a node's
+ * actors and entities only if that node has `guestsMayManage: true`.
  *
  * See `docs/reference/guests.md` for how a guest finds the nodes, and which of them it connects to.
  *

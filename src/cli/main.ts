@@ -32,6 +32,10 @@ process.exitCode = await run(args, {
   get stdin() {
     return process.stdin;
   },
+  onInterrupt(listener) {
+    process.once('SIGINT', listener);
+    return () => process.off('SIGINT', listener);
+  },
 });
 // These commands import a module of the user, whose connection pools and timers would keep the
 // process alive.

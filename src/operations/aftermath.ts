@@ -24,6 +24,8 @@ const MAX_SLOW_BATCHES = 3;
 export interface Observer {
   readonly clock: Clock;
   handleOf(kind: string): Handle | Promise<Handle>;
+  /** Gets each halt that is found. `error` is not redacted, and may quote secrets of `snapshot`. */
+  onHalt?(kind: string, key: string, error: string, snapshot: unknown): void;
 }
 
 /** The fate of each entity now, by its key. Never rejects. */
@@ -82,8 +84,12 @@ async function busyAmong({ handleOf }: Observer, kind: string, keys: readonly st
 async function fateOf(observer: Observer, kind: string, key: string): Promise<Fate> {
   const snapshot = await (await observer.handleOf(kind)).get(key).snapshot(BRIEFLY);
   if (snapshot === undefined) return 'deleted';
-  const { halted, parent, value } = fieldsOf(snapshot);
-  if (typeof halted === 'string') return 'haltedAgain';
+  const { halted, output, parent, value } = fieldsOf(snapshot);
+  if (typeof halted === 'string') {
+    observer.onHalt?.(kind, key, halted, snapshot);
+    return 'haltedAgain';
+  }
+  if (fieldsOf(output).outcome === 'cancelled') return 'cancelled';
   if (kind.endsWith(DEBOUNCED_SUFFIX)) {
     if (value === 'stale' || value === 'refused') return 'failedAgain';
     // The key starts its new job only after `quietMs`.

@@ -20,6 +20,11 @@ export interface BulkAction {
   /** Acts on one entity, and resolves to whether that had an effect. */
   act(key: string): Promise<boolean>;
   /**
+   * True for a retry, which rejects if the entity halts before the reply. That is the same outcome
+   * as a later halt, so the action counts as done, and the caller reads all outcomes afterwards.
+   */
+  readonly resumes?: boolean | undefined;
+  /**
    * Checks a batch of keys again just before acting, for a filter whose result can change while a
    * page is being handled.
    */
@@ -38,8 +43,8 @@ export class Bulk {
   readonly #hide: HideError;
   readonly #failures = new FailureTally();
   #unmatched = 0;
-  #halted = 0;
-  /** The keys on which the action has had an effect, or whose entities have halted, by kind. */
+  #isStopped = false;
+  /** The keys on which the action has had an effect, by kind. */
   readonly reachedKeys = new Map<string, string[]>();
 
   /** `ids` are the confirmed entities, as `kind/key`. The set is modified as they are handled. */
@@ -53,12 +58,16 @@ export class Bulk {
    * Acts on the entities that were confirmed and still match. The confirmation may have taken
    * minutes, so each page is read again just before its entities are handled.
    */
-  async run({ kind, pages, act, stillMatches, onProgress }: BulkAction): Promise<void> {
-    if (this.#left.size === 0) return;
+  async run({ kind, pages, act, resumes, stillMatches, onProgress }: BulkAction): Promise<void> {
+    if (this.#left.size === 0 || this.#isStopped) return;
+    const unlessHalted = (error: unknown) =>
+      (resumes && error instanceof EntityError && error.reason === 'halted') ||
+      Promise.reject(error);
     const actOn = async (key: string, matches: KeyCheck | undefined) => {
+      if (this.#isStopped) return;
       try {
         if (matches && !(await matches(key))) this.#unmatched += 1;
-        else if (!(await act(key))) this.#counts.noEffect += 1;
+        else if (!(await act(key).catch(unlessHalted))) this.#counts.noEffect += 1;
         else {
           this.#counts.done += 1;
           this.reachedKeys.getOrInsert(kind, []).push(key);
@@ -67,24 +76,20 @@ export class Bulk {
         // Each further entity would fail in the same way.
         if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
         this.#counts.failed += 1;
-        if (error instanceof EntityError && error.reason === 'halted') {
-          this.#halted += 1;
-          this.reachedKeys.getOrInsert(kind, []).push(key);
-        }
         this.#failures.add(kind, key, await this.#hide(unquotedText(causeOf(error), error), error));
       }
       onProgress?.();
     };
     for await (const { rows } of pages) {
       const keys = rows.map(({ key }) => key).filter((key) => this.#left.delete(`${kind}/${key}`));
-      while (keys.length > 0) {
+      while (keys.length > 0 && !this.#isStopped) {
         // Check only as many keys as can start immediately, because the check would be stale for
         // any that had to wait.
         const turn = keys.splice(0, stillMatches ? AT_ONCE : keys.length);
         const matches = stillMatches?.(turn);
         await inTurns(turn, (key) => actOn(key, matches));
       }
-      if (this.#left.size === 0) break;
+      if (this.#left.size === 0 || this.#isStopped) break;
     }
   }
 
@@ -93,25 +98,22 @@ export class Bulk {
    * matching the filter.
    */
   finish(): void {
-    this.#unmatched += this.#left.size;
+    if (!this.#isStopped) this.#unmatched += this.#left.size;
   }
 
-  /** The ids of the confirmed entities that have not been reached. */
-  get left(): ReadonlySet<string> {
-    return this.#left;
+  /** Lets the actions that have begun end, and begins no others. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** How many entities have not been handled. After `finish`, those that `stop` has spared. */
+  get left(): number {
+    const { matched, done, noEffect, failed, unmatched } = this.counts;
+    return matched - done - noEffect - failed - unmatched;
   }
 
   get counts() {
     return { ...this.#counts, unmatched: this.#unmatched };
-  }
-
-  /**
-   * The counts of a retry. It fails if the entity halts before the reply, which is the same outcome
-   * as a later halt, and so counts as done.
-   */
-  get retryCounts() {
-    const { done, failed, ...others } = this.counts;
-    return { ...others, done: done + this.#halted, failed: failed - this.#halted };
   }
 
   result() {

@@ -1,18 +1,12 @@
 /** The failures of a command on many entities, grouped by cause as `doctor` groups halts. */
 import { causesOf } from '../inventory/causes.ts';
+import type { FailureGroup } from '../support/fates.ts';
 
 /** How many different error messages are kept. They take at most about 20 MB. */
 const MAX_TEXTS = 20_000;
 /** How many causes the summary lists. The others are counted together. */
 const MAX_CAUSES = 10;
 const SAMPLES = 3;
-
-export interface FailureGroup {
-  readonly cause: string;
-  readonly count: number;
-  /** Some of the entities. */
-  readonly ids: readonly string[];
-}
 
 /**
  * The failures that have the same message. `key` is the key of the first entity that failed with

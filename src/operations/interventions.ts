@@ -95,5 +95,5 @@ export function interventionText({ at, step, error }: NoteView, by: string | nul
 /** Whether `resolve` has failed because no `onError` takes the operator's error. */
 export function isUnhandled(failure: unknown, entered: string): boolean {
   const hasThrown = EntityError.is(failure) && failure.reason === 'threw';
-  return hasThrown && String(fieldsOf(failure.cause).message ?? failure.cause).includes(entered);
+  return hasThrown && (fieldsOf(failure.cause).message ?? failure.cause) === entered;
 }

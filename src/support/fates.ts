@@ -4,6 +4,9 @@ const WORDS = {
   wentOn: 'went on',
   haltedAgain: 'halted again',
   failedAgain: 'failed again',
+  /** After `resolve`, which repeats nothing. */
+  failed: 'failed',
+  cancelled: 'cancelled',
   inBackoff: 'waiting for another attempt',
   running: 'still running',
   waiting: 'still waiting',
@@ -13,6 +16,13 @@ const WORDS = {
 
 export type Fate = keyof typeof WORDS;
 export type FateCounts = Readonly<Partial<Record<Fate, number>>>;
+
+export interface FailureGroup {
+  readonly cause: string;
+  readonly count: number;
+  /** Some of the entities. */
+  readonly ids: readonly string[];
+}
 
 /** Whether the outcome may be known in a moment. */
 export const isUnderWay = (fate: Fate | undefined): boolean =>
@@ -28,23 +38,35 @@ export function countFates(fates: Iterable<Fate>): FateCounts {
   return counts;
 }
 
-/** As in "6 went on, 4 halted again". */
-export function fatesText(counts: FateCounts): string {
+/**
+ * As in "6 went on, 4 halted again". Entities that may not have been retried may be in their old
+ * halt, so `isRetried: false` leaves out the word "again".
+ */
+export function fatesText(counts: FateCounts, isRetried = true): string {
   return Object.entries(WORDS)
     .flatMap(([fate, words]) => {
       const count = counts[fate as Fate];
-      return count ? `${count.toLocaleString('en')} ${words}` : [];
+      const said = isRetried ? words : words.replace(' again', '');
+      return count ? `${count.toLocaleString('en')} ${said}` : [];
     })
     .join(', ');
 }
 
+/** Whether the retry was in vain. */
+export const isSetback = (fate: Fate | undefined): boolean =>
+  fate === 'haltedAgain' || fate === 'failedAgain';
+
 /**
- * Describes a group of failures of an action, as in "4 halted at once: no such street". The group
- * lacks the entities that halted after the reply, so it must not read like their total.
+ * A line for each cause, as in "4 halted: no such street (such as parcels/x1)". `failures` are those
+ * of the action itself.
  */
-export function failuresText(count: number, cause: string, isRetry: boolean): string {
-  const halt = isRetry && /^halted: (.*)$/s.exec(cause)?.[1];
-  return `${count.toLocaleString('en')} ${halt ? `halted at once: ${halt}` : `failed: ${cause}`}`;
+export function causeLines(halts: readonly FailureGroup[], failures: readonly FailureGroup[]) {
+  return Object.entries({ halted: halts, failed: failures }).flatMap(([what, groups]) =>
+    groups.map(
+      ({ count, cause, ids }) =>
+        `${count.toLocaleString('en')} ${what}: ${cause} (such as ${ids.join(', ')})`,
+    ),
+  );
 }
 
 /** The sentence for a single entity. */
@@ -53,6 +75,8 @@ export function fateSentence(fate: Fate): string {
     wentOn: 'It went on.',
     haltedAgain: 'It has halted again.',
     failedAgain: 'It has failed again.',
+    failed: 'It has ended as failed.',
+    cancelled: 'It has been cancelled.',
     inBackoff: 'Its step has failed again, and waits for another attempt.',
     running: 'Its work is still running, so the outcome is not known yet.',
     waiting: 'It is waiting, as for a permit or another entity, so the outcome is not known yet.',

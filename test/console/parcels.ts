@@ -4,10 +4,11 @@ import { defineKind, type EntityCluster, entities } from '../../src/durable/inde
 import { sequence } from '../../src/machine.ts';
 
 export async function haltedParcels(cluster: EntityCluster, keys: readonly string[], ms = 0) {
-  const carrier = { isDown: true, ms, calls: [] as string[] };
+  const carrier = { isDown: true, ms, calls: [] as string[], onCall() {} };
   const book = async ({ input: { key } }: { input: { key: string } }) => {
     if (carrier.isDown) throw new Error('the carrier is down');
     carrier.calls.push(key);
+    carrier.onCall();
     if (carrier.ms > 0) await new Promise((resolve) => setTimeout(resolve, carrier.ms));
     if (key.startsWith('x')) throw new Error('no such street');
   };

@@ -16,6 +16,11 @@ export interface Surroundings {
   readonly stdout: Output;
   readonly stderr: Output;
   readonly stdin?: Input | undefined;
+  /**
+   * Lets the next Ctrl-C call `listener` instead of ending the process, until the returned function
+   * is called.
+   */
+  onInterrupt?(listener: () => void): () => void;
 }
 
 /** The input that every command gets, whether or not it joins a cluster. */

@@ -5,10 +5,9 @@
 import { ClusterError } from '../../errors.ts';
 import { hasFinished } from '../../inventory/finished-states.ts';
 import { Bulk } from '../../operations/bulk.ts';
-import type { FailureGroup } from '../../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
-import { type FateCounts, failuresText, fatesText } from '../../support/fates.ts';
+import { causeLines, type FailureGroup, fatesText } from '../../support/fates.ts';
 import { counted } from '../../support/plurals.ts';
 import type { Call } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -20,7 +19,7 @@ import { TroubleError } from '../selection/troubles.ts';
 import { readerFor } from '../selection/where.ts';
 import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
 import { ProgressLine } from '../terminal/progress.ts';
-import { fatesAfter } from './outcomes.ts';
+import { type Outcomes, outcomesOf, SomeFailedError } from './outcomes.ts';
 
 const MAX_NAMED = 20;
 
@@ -59,15 +58,18 @@ export interface Action {
 /** The selected entities, by kind and by state. */
 type StateCounts = Map<string, Map<string, number>>;
 
-class SomeFailedError extends ClusterError {
-  readonly code = 'SOME_FAILED';
+class InterruptedError extends ClusterError {
+  readonly code = 'INTERRUPTED';
   readonly hint: string;
 
-  constructor(failed: number, hint: string) {
-    super(`it has failed for ${entities(failed)}`);
-    this.hint = hint;
+  constructor(left: number, action: Action) {
+    super(`it was interrupted before it reached ${entities(left)}`);
+    this.hint = `What is done is not undone. For the others, ${repetition(action)}.`;
   }
 }
+
+const UNREAD =
+  'A node or the store has not answered in time. Run `chartmesh doctor`, and then `ls entities` with the same filters.';
 
 /** Reads one entity of each cause to choose the advice. */
 async function adviceFor(causes: readonly FailureGroup[], action: Action): Promise<string> {
@@ -100,7 +102,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
 }
 
 async function actOnListed(call: Call, listing: Listing, action: Action): Promise<void> {
-  const { guest, printer, warn } = call;
+  const { guest, warn } = call;
   const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
   const hide = await hiding(call);
   const bulk = new Bulk(selected, async (text, error) =>
@@ -121,7 +123,8 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
   const onProgress = () => line.show(tallyText(bulk, action));
-  let fates: FateCounts = {};
+  let outcomes: Outcomes = { counts: {}, halts: [] };
+  const stopListening = call.around.onInterrupt?.(() => bulk.stop());
   try {
     for (const kind of kinds) {
       const handle = handleOf(guest, kind);
@@ -129,34 +132,51 @@ async function actOnListed(call: Call, listing: Listing, action: Action): Promis
       const pages = () => pagesAgain({ ...listing, kind }, action);
       const stillMatches = statusCheck(handle, call.filter.status, call.options);
       const act = (key: string) => action.on(handle, key);
-      const acting = { kind, act, stillMatches, onProgress };
+      const acting = { kind, act, resumes: action.resumes, stillMatches, onProgress };
       // Handle the queued entities first. Cancelling a running entity frees its permit, which would
       // start the next queued one.
       if (hasQueued) await bulk.run({ ...acting, pages: onlyQueued(pages()) });
       await bulk.run({ ...acting, pages: pages() });
     }
     bulk.finish();
-    if (action.resumes) fates = await fatesAfter(call, bulk.reachedKeys);
+    if (action.resumes) outcomes = await outcomesOf(call, hide, bulk.reachedKeys);
   } finally {
+    stopListening?.();
     line.clear();
-    const result = bulk.result();
-    const details = [
-      ...result.causes.map((each) => causeLine(each, action)),
-      ...(action.summary?.() ?? []),
-    ];
-    const outcomes = fatesText(fates) === '' ? [] : [`  ${fatesText(fates)}`];
-    printer.say([tallyText(bulk, action), ...outcomes, ...details], {
-      ...result,
-      ...(outcomes.length > 0 && { outcomes: fates }),
-      ...action.facts?.(),
-    });
+    printSummary(call, bulk, action, outcomes);
   }
-  const { failed, noEffect } = bulk.counts;
-  if (failed > 0) throw new SomeFailedError(failed, await adviceFor(bulk.result().causes, action));
+  const { failed, noEffect, causes } = resultOf(bulk, outcomes);
+  const { unknown = 0 } = outcomes.counts;
+  if (unknown > 0)
+    warn(new NoEffectError(`the outcome of ${entities(unknown)} is not known`, UNREAD));
+  if (bulk.left > 0) throw new InterruptedError(bulk.left, action);
+  if (failed > 0) throw new SomeFailedError(entities(failed), await adviceFor(causes, action));
   if (noEffect > 0) {
     const { idle, idleHint = 'Narrow the filters.' } = action;
     warn(new NoEffectError(`${entities(noEffect)} ${idle}`, idleHint));
   }
+}
+
+/** For scripts and the exit code, a retry has failed if its entity has halted or failed again. */
+function resultOf(bulk: Bulk, { counts, halts }: Outcomes) {
+  const result = bulk.result();
+  const setbacks = (counts.haltedAgain ?? 0) + (counts.failedAgain ?? 0);
+  const causes = halts.map((each) => ({ ...each, cause: `halted: ${each.cause}` }));
+  const [done, failed] = [result.done - setbacks, result.failed + setbacks];
+  return { ...result, done, failed, causes: [...causes, ...result.causes] };
+}
+
+function printSummary({ printer }: Call, bulk: Bulk, action: Action, outcomes: Outcomes): void {
+  const fates = fatesText(outcomes.counts);
+  const details = [...(fates ? [fates] : []), ...causeLines(outcomes.halts, bulk.result().causes)];
+  printer.say(
+    [tallyText(bulk, action), ...details.map((each) => `  ${each}`), ...(action.summary?.() ?? [])],
+    {
+      ...resultOf(bulk, outcomes),
+      ...(fates && { outcomes: outcomes.counts }),
+      ...action.facts?.(),
+    },
+  );
 }
 
 /**
@@ -237,7 +257,7 @@ async function unfinishedLines({ reader, options }: Listing, states: StateCounts
 }
 
 function tallyText(bulk: Bulk, { idle, resumes }: Action): string {
-  const { matched, done, noEffect, failed, unmatched } = resumes ? bulk.retryCounts : bulk.counts;
+  const { matched, done, noEffect, failed, unmatched } = bulk.counts;
   const others = { [idle]: noEffect, failed, 'no longer matched': unmatched };
   const parts = Object.entries(others).filter(([, count]) => count > 0);
   const first = `${done.toLocaleString('en')} of ${entities(matched)} ${resumes ? 'retried' : 'done'}`;
@@ -249,8 +269,4 @@ export function namingLines(ids: readonly string[], what: string): readonly stri
   if (ids.length === 0) return [];
   const names = [...ids.toSorted().slice(0, MAX_NAMED), ...(ids.length > MAX_NAMED ? ['…'] : [])];
   return [`  ${ids.length.toLocaleString('en')} ${what}: ${names.join(', ')}`];
-}
-
-function causeLine({ cause, count, ids }: FailureGroup, { resumes = false }: Action): string {
-  return `  ${failuresText(count, cause, resumes)} (such as ${ids.join(', ')})`;
 }

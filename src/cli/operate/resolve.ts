@@ -64,7 +64,10 @@ async function resolveStep(call: Call): Promise<void> {
   const done = `the step ${step} of ${target} is resolved`;
   // The resolution is stored, so a failed read must not fail the command.
   const { halted: cause } = fieldsOf(await ref.snapshot(options).catch(() => undefined));
-  if (!isStillHalted(cause)) return sayOutcome(call, done, { entity: target, step });
+  if (!isStillHalted(cause)) {
+    await sayOutcome(call, done, { entity: target, step }, 'failed');
+    return;
+  }
   const halted = (await hiding(call)).text(cause);
   printer.say([done, halted], { entity: target, step, halted });
 }

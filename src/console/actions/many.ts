@@ -4,12 +4,15 @@
  */
 import * as v from 'valibot';
 import { MAX_ROWS } from '../../inventory/instances.ts';
-import { fatesOf } from '../../operations/aftermath.ts';
+import { fatesOf, type Observer } from '../../operations/aftermath.ts';
 import { Bulk } from '../../operations/bulk.ts';
 import { ContinuingJobs } from '../../operations/continuing-jobs.ts';
+import { FailureTally } from '../../operations/failure-tally.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
 import { SupersededJobs } from '../../operations/stale-keys.ts';
+import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
+import { withoutQuoted } from '../../redaction/redaction.ts';
 import type { Batch, BatchResult, Fates } from '../protocol/actions.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { Row } from '../protocol/views.ts';
@@ -27,12 +30,7 @@ const MAX_PAGES = 5;
 const MAX_SAMPLED = 20;
 
 const Keys = v.pipe(v.array(v.string()), v.maxLength(MAX_ROWS));
-const BatchBody = v.object({
-  after: v.nullable(v.string()),
-  keys: Keys,
-  /** Set if the response to this batch was lost, so that it may have been carried out. */
-  isRepeat: v.optional(v.boolean()),
-});
+const BatchBody = v.object({ after: v.nullable(v.string()), keys: Keys });
 
 async function pageAt(call: Call, after: string | null) {
   const chart = await chartOf(call, (await kindIn(call)).total);
@@ -82,6 +80,7 @@ async function actOnBatch(
   await bulk.run({
     kind,
     pages: pages(),
+    resumes,
     stillMatches: statusCheck(handle, call.place.status, PATIENTLY),
     act: (key) => notingSecrets(call, key, act(handle, key)),
   });
@@ -92,19 +91,21 @@ async function actOnBatch(
     ...each,
     cause: each.cause.replace(/^unexpected: /, ''),
   }));
-  if (!resumes) return { ...result, causes };
-  // The lost request has resumed those that no longer match, so their outcomes count too.
-  const earlier = batch.isRepeat ? batch.keys.filter((key) => bulk.left.has(`${kind}/${key}`)) : [];
-  const resumed = [...(bulk.reachedKeys.get(kind) ?? []), ...earlier];
-  const unmatched = result.unmatched - earlier.length;
-  return { ...bulk.retryCounts, causes, done: resumed.length, unmatched, resumed };
+  return { ...result, causes, ...(resumes && { resumed: bulk.reachedKeys.get(kind) ?? [] }) };
 }
 
 /** Changes nothing. It is a POST only because the keys may not fit into a URL. */
 export async function fates(call: Call, body: unknown): Promise<Fates> {
   const { keys: wanted } = v.parse(v.object({ keys: Keys }), body);
-  const found = await fatesOf(observerOf(call), (await kindIn(call)).kind, wanted);
-  return { fates: wanted.map((key) => found.get(key) ?? 'unknown') };
+  const { hide, isSecret } = call.world;
+  const halts = new FailureTally();
+  const observer: Observer = {
+    ...observerOf(call),
+    onHalt: (kind, key, error, snapshot) =>
+      halts.add(kind, key, hide(withoutQuoted(error, secretsOfActor(snapshot, isSecret)))),
+  };
+  const found = await fatesOf(observer, (await kindIn(call)).kind, wanted);
+  return { fates: wanted.map((key) => found.get(key) ?? 'unknown'), halts: halts.groups() };
 }
 
 export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {

@@ -140,7 +140,9 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
     .get(key)
     .snapshot()
     .catch(() => undefined);
-  return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : aftermath(call);
+  if (isStillHalted(after?.halted)) return { remark: call.world.hide(after.halted) };
+  const found = await aftermath(call);
+  return found.fate === 'failedAgain' ? { fate: 'failed' } : found;
 }
 
 /** Whether the step's current call is the one that the user has seen. */

@@ -1,5 +1,5 @@
 /** The replies to actions, as the handler sends them to the browser. */
-import type { Fate } from '../../support/fates.ts';
+import type { FailureGroup, Fate } from '../../support/fates.ts';
 
 /** Entities or dead letters that were counted together, and that one request acts on. */
 export interface Batch {
@@ -30,6 +30,18 @@ export function queuedFirst(batches: readonly Batch[]): Batch[] {
   return [...first, ...rest].filter(({ keys }) => keys.length > 0);
 }
 
+const MAX_CAUSES = 10;
+
+/** Adds up the groups of two batches, and keeps the largest. */
+export function sumOfCauses(a: readonly FailureGroup[], b: readonly FailureGroup[]) {
+  const causes = new Map(a.map((each) => [each.cause, each]));
+  for (const each of b) {
+    const known = causes.get(each.cause);
+    causes.set(each.cause, known ? { ...known, count: known.count + each.count } : each);
+  }
+  return [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES);
+}
+
 export interface BatchResult {
   readonly done: number;
   readonly noEffect: number;
@@ -53,11 +65,7 @@ export interface BatchResult {
   readonly unchecked?: number;
   /** After an action that resumes entities: the keys whose outcomes the browser then asks for. */
   readonly resumed?: readonly string[];
-  readonly causes: readonly {
-    readonly cause: string;
-    readonly count: number;
-    readonly ids: readonly string[];
-  }[];
+  readonly causes: readonly FailureGroup[];
 }
 
 export interface Outcome {
@@ -69,9 +77,11 @@ export interface Outcome {
   readonly fate?: Fate;
 }
 
-/** The fate of each key of the request, in the same order. */
 export interface Fates {
+  /** The fate of each key of the request, in the same order. */
   readonly fates: readonly Fate[];
+  /** The causes of those that are halted. */
+  readonly halts: readonly FailureGroup[];
 }
 
 interface Difference {

@@ -1,8 +1,9 @@
 /** `retry`, `repair` and `resolve` say what has become of the entities that they have resumed. */
 import { expect, test } from 'vitest';
+import { run } from '../../../src/cli/run.ts';
 import type { Plan } from '../../../src/console/protocol/actions.ts';
 import { debounced, defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { runEntity, sequence } from '../../../src/machine.ts';
+import { limit, runEntity, sequence } from '../../../src/machine.ts';
 import { consoleOf } from '../../console/client.ts';
 import { DELAYS_MS, haltedParcels, MIXED } from '../../console/parcels.ts';
 import { callProgram } from '../../support/call-program.ts';
@@ -37,12 +38,20 @@ test.for(DELAYS_MS)(
   'a bulk `retry` counts those that halt again after %i ms separately',
   async (ms) => {
     const cli = await depot(ms);
-    // Only those that halt before the reply have a line with their cause.
-    expect((await cli('retry', 'parcels', '--halted')).stdout).toMatch(
-      /^10 of 10 entities retried\n {2}6 went on, 4 halted again\n( {2}[1-4] halted at once: .*\n)?$/,
-    );
+    expect(await cli('retry', 'parcels', '--halted')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(
+        /^10 of 10 entities retried\n {2}6 went on, 4 halted again\n {2}4 halted: no such street \(such as parcels\/x.*\)\n$/,
+      ),
+    });
     const { stdout } = await cli('retry', 'parcels', '--halted', '--json');
-    expect(JSON.parse(stdout)).toMatchObject({ matched: 4, outcomes: { haltedAgain: 4 } });
+    expect(JSON.parse(stdout)).toMatchObject({
+      matched: 4,
+      done: 0,
+      failed: 4,
+      outcomes: { haltedAgain: 4 },
+      causes: [{ cause: 'halted: no such street', count: 4 }],
+    });
   },
 );
 
@@ -51,14 +60,12 @@ test.for(DELAYS_MS)(
   async (ms) => {
     const cli = await depot(ms);
     expect((await cli('retry', 'parcels/a1')).stdout).toBe('parcels/a1 is retried\nIt went on.\n');
-    // A halt before the reply fails the command, which then prints it as an error.
-    for (const args of [
-      ['retry', 'parcels/x1'],
-      ['repair', 'parcels/x2', '{"input":{"key":"x9"}}'],
-    ]) {
-      const { stdout, stderr } = await cli(...args);
+    const retried = await cli('retry', 'parcels/x1');
+    expect(retried.code).toBe(1);
+    // A halt before the reply is printed as an error.
+    const repaired = await cli('repair', 'parcels/x2', '{"input":{"key":"x9"}}');
+    for (const { stdout, stderr } of [retried, repaired])
       expect(stdout + stderr).toMatch(/halted.*no such street/s);
-    }
   },
 );
 
@@ -99,6 +106,7 @@ test('a job that `forgetSoonerMs` deletes at once is reported as deleted, and no
   const body = { keys: ['m'] };
   expect(await consoleOf(cluster).api('fates', { machine: 'entity:mails' }, { body })).toEqual({
     fates: ['deleted'],
+    halts: [],
   });
 });
 
@@ -132,4 +140,79 @@ test('the console reports a repair that is not stored as a failure', async () =>
   expect(await api('repair', place, { body })).toMatchObject({
     error: { message: expect.stringContaining('the repair is not stored') },
   });
+});
+
+test('a job that is aborted after its retry is reported as cancelled, and not as having gone on', async () => {
+  const { cluster, cli } = await startNode();
+  const { parcels, carrier } = await haltedParcels(cluster, ['a1'], 50_000);
+  const retried = cli('retry', 'parcels', '--halted');
+  await expect.poll(() => carrier.calls).toEqual(['a1']);
+  await parcels.get('a1').ask({ type: 'cancel', abort: true });
+  expect((await retried).stdout).toBe('1 of 1 entity retried\n  1 cancelled\n');
+});
+
+test('a retried step that waits for a permit is reported as waiting', async () => {
+  const { cluster, cli } = await startNode();
+  const options = { retries: 0, limit: limit('carrier', { concurrency: 1 }) };
+  const machine = sequence<object>().step('book', failOnce, options).done();
+  const jobs = entities(cluster, defineKind({ name: 'jobs', machine, handOverMs: 1 }));
+  await jobs.create('j', {});
+  await expect.poll(() => jobs.count({ status: 'halted' })).toBe(1);
+  await cli('pause', 'carrier');
+  expect((await cli('retry', 'jobs', '--halted')).stdout).toBe(
+    '1 of 1 entity retried\n  1 still waiting\n',
+  );
+});
+
+test('`resolve --error` says that the job has ended as failed, and succeeds', async () => {
+  const { cluster, cli } = await startNode();
+  const machine = sequence<object>().step('pay', refuse, { retries: 0, mayFail: true }).done();
+  const jobs = entities(cluster, defineKind({ name: 'jobs', machine, handOverMs: 1 }));
+  await jobs.create('j', {});
+  await expect.poll(() => jobs.count({ status: 'halted' })).toBe(1);
+  expect(await cli('resolve', 'jobs/j', 'pay', '--error', 'declined')).toMatchObject({
+    code: 0,
+    stdout: 'the step pay of jobs/j is resolved\nIt has ended as failed.\n',
+  });
+});
+
+test('a bulk `retry` says that it has not repeated an `atMostOnce` call, and names the remedy', async () => {
+  const { cluster, cli } = await startNode();
+  const machine = sequence<object>().step('pay', refuse, { atMostOnce: true }).done();
+  const jobs = entities(cluster, defineKind({ name: 'jobs', machine, handOverMs: 1 }));
+  await jobs.create('j', {});
+  await expect.poll(() => jobs.count({ status: 'halted' })).toBe(1);
+  expect(await cli('retry', 'jobs', '--halted')).toEqual({
+    code: 1,
+    stdout: expect.stringMatching(
+      /1 halted again\n {2}1 halted: .* is not repeated, because the step has `atMostOnce`/,
+    ),
+    stderr: expect.stringContaining('chartmesh resolve'),
+  });
+});
+
+test('after Ctrl-C, a bulk `retry` reports what it has done and what is left', async () => {
+  const node = await LocalNode.start({
+    guestsMayManage: true,
+    store: memoryStore(),
+    logger: false,
+  });
+  const keys = Array.from({ length: 100 }, (_, at) => `a${at}`);
+  const { parcels, carrier } = await haltedParcels(node.cluster, keys);
+  const output = { stdout: '', stderr: '' };
+  const code = await run(['retry', 'parcels', '--halted', '--yes'], {
+    env: { CHARTMESH_SEEDS: node.id },
+    stdout: { write: (text) => (output.stdout += text) },
+    stderr: { write: (text) => (output.stderr += text) },
+    onInterrupt(listener) {
+      carrier.onCall = listener;
+      return () => {};
+    },
+  });
+  expect({ code, ...output }).toEqual({
+    code: 1,
+    stdout: '32 of 100 entities retried\n  32 went on\n',
+    stderr: expect.stringContaining('it was interrupted before it reached 68 entities'),
+  });
+  expect(await parcels.count({ status: 'halted' })).toBe(68);
 });

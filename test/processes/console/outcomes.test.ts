@@ -83,6 +83,9 @@ describeBrowser('the outcomes of actions in the console', () =>
         await click(page, 'Retry all');
         await confirm(page, 'Retry 10 entities');
         await shows('dialog .fates').toEqual(['6 went on, 4 halted again']);
+        await shows('dialog p.alarm:not(.fates)').toEqual([
+          expect.stringMatching(/^4 halted: no such street \(such as parcels\/x/),
+        ]);
         await page.getByText('10 of 10 retried').waitFor();
       });
 
@@ -126,21 +129,38 @@ describeBrowser('the outcomes of actions in the console', () =>
       await shows('dialog .fates').toEqual(['9 still running']);
     });
 
-    test('after a lost response, the outcome is not known until "Continue" has found it out', async () => {
+    test('after a lost response, "Continue" retries only the other batches, and the doubtful ones are counted apart', async () => {
       const { cluster, page, open, shows } = await start();
-      const { parcels } = await haltedParcels(cluster, MIXED, 100);
+      const refused = MANY.slice(0, 210).map((key) => `x${key}`);
+      const { carrier } = await haltedParcels(cluster, [...MIXED, ...refused], 100);
       await open(HALTED);
       await page.route(/retry-many/, (route) => route.fetch().then(() => route.abort()), {
         times: 1,
       });
       await click(page, 'Retry all');
-      await confirm(page, 'Retry 10 entities');
+      await confirm(page, 'Retry 220 entities');
       await shows('dialog .warn').toEqual([
-        'For 10 entities of the last request, the outcome is not known yet. Continue sends it again for those that still match.',
+        'The response for 200 entities is lost, so it is not known whether the retry was made, and it is not sent again. Their state now: 6 went on, 194 halted.',
       ]);
-      await expect.poll(() => parcels.count({ in: 'done' })).toBe(6);
       await confirm(page, 'Continue');
-      await shows('dialog .fates, dialog .warn').toEqual(['6 went on, 4 halted again']);
+      await shows('dialog .fates').toEqual(['20 halted again']);
+      expect(carrier.calls).toHaveLength(220);
+    });
+
+    test('a dialog that is closed while it runs leaves a notice with what it has done', async () => {
+      const { cluster, page, open, shows } = await start();
+      await haltedParcels(cluster, MANY);
+      await open('');
+      await page.getByRole('link', { name: /450 .*the carrier is down/ }).click();
+      const release = await held(page, /retry-many/);
+      await click(page, 'Retry all');
+      await confirm(page, 'Retry 450 entities');
+      await page.goBack();
+      await page.locator('dialog').waitFor({ state: 'detached' });
+      release();
+      await shows('.notice').toEqual([
+        'Retry: 200 of 450 retried. Some may have halted or failed again, so look at the list.',
+      ]);
     });
 
     test('"Stop" ends the action after the current batch, and reports what was deleted', async () => {

@@ -55,6 +55,7 @@ function RetryAllFailedDialog({ place, isRerun }: { place: Place; isRerun: boole
       nouns={['job', 'jobs']}
       place={place}
       routes={['keys', 'retry-many']}
+      resumes
       options={() => ({ failed: true })}
     >
       <Selection place={place} />
@@ -70,6 +71,7 @@ function RetryAllStaleDialog({ place }: { place: Place }) {
       nouns={['key', 'keys']}
       place={place}
       routes={['keys', 'retry-many']}
+      resumes
       options={() => ({ failed: true })}
     >
       <Selection place={place} />
@@ -88,6 +90,7 @@ export function RetryAllDialog({ place, isRerun = false }: { place: Place; isRer
       nouns={ENTITIES}
       place={halted}
       routes={['keys', 'retry-many']}
+      resumes
       options={retryOptions}
       asksAboutOutputs
     >
@@ -110,6 +113,7 @@ export function RunAllNowDialog({ place }: { place: Place }) {
       nouns={ENTITIES}
       place={delayed}
       routes={['keys', 'run-now-many']}
+      resumes
       afterwards="An entity that was not in a backoff is unchanged."
     >
       <Selection place={delayed} />

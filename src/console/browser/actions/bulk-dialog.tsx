@@ -4,22 +4,21 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type FateCounts, failuresText, fatesText } from '../../../support/fates.ts';
+import { causeLines, fatesText } from '../../../support/fates.ts';
 import { counted, plural } from '../../../support/plurals.ts';
-import { type Batch, type BatchResult, queuedFirst } from '../../protocol/actions.ts';
+import { type Batch, type BatchResult, queuedFirst, sumOfCauses } from '../../protocol/actions.ts';
 import type { Place } from '../../protocol/place.ts';
 import { get, isRefusal, post } from '../parts/requests.ts';
 import { useSession } from '../parts/session.ts';
 import { messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
 import { OutputFields } from './fields.tsx';
-import { useFates } from './use-fates.ts';
+import { type Followed, useFates } from './use-fates.ts';
 
 /**
  * The most keys that the browser holds for one action. The command line accepts ten times as many.
  */
 const MAX_SELECTED = 100_000;
-const MAX_CAUSES = 10;
 const NOTHING: BatchResult = { done: 0, noEffect: 0, failed: 0, unmatched: 0, causes: [] };
 
 interface Props {
@@ -29,6 +28,8 @@ interface Props {
   place: Place;
   /** The routes that list a batch and that act on one. */
   routes: readonly [list: string, act: string];
+  /** True for a retry. Its request is never repeated, because that would call the steps again. */
+  resumes?: boolean;
   /** The batches, if they are known without counting. */
   batches?: readonly Batch[] | undefined;
   /** Starts with the last batch: dead letters are listed newest first, and resent oldest first. */
@@ -46,6 +47,7 @@ interface Props {
 
 export function BulkDialog(props: Props) {
   const { verb, nouns, place, routes, isReversed = false, isDestructive = false } = props;
+  const { resumes = false } = props;
   const isOpen = useRef(true);
   const { batches, total, isCounted, failure } = useBatches(props, isOpen);
   const [result, setResult] = useState<BatchResult>();
@@ -54,18 +56,20 @@ export function BulkDialog(props: Props) {
    * The remaining batches and the options of the action. They are kept so that, after a failed
    * request, the user continues with the same ones.
    */
-  const run = useRef<{ left: Batch[]; options: object; isRepeat?: boolean }>(null);
+  const run = useRef<{ left: Batch[]; options: object }>(null);
+  /** How many entities were in requests whose responses are lost. */
+  const [doubted, setDoubted] = useState(0);
   /** Set once the user has pressed Stop. The batch that is under way still ends. */
   const isStopped = useRef(false);
   const [isStopping, setStopping] = useState(false);
-  const [fates, follow] = useFates(place, isOpen);
+  const retried = useFates(place, isOpen);
+  const maybeRetried = useFates(place, isOpen);
   const { notify } = useSession();
 
   async function submit(fields: (name: string) => string) {
     const options = run.current?.options ?? props.options?.(fields) ?? {};
     run.current ??= { left: isReversed ? batches.toReversed() : queuedFirst(batches), options };
-    const state = run.current;
-    const { left } = state;
+    const { left } = run.current;
     isStopped.current = false;
     setStopping(false);
     setRunning(true);
@@ -73,24 +77,32 @@ export function BulkDialog(props: Props) {
     setResult(sum);
     try {
       for (let batch = left[0]; batch && isOpen.current && !isStopped.current; batch = left[0]) {
-        const body = { ...options, after: batch.after, keys: batch.keys, isRepeat: state.isRepeat };
+        const { after, keys } = batch;
+        const body = { ...options, after, keys };
         const part = await post<BatchResult>(routes[1], place, body).catch((error: unknown) => {
-          state.isRepeat ||= !isRefusal(error);
+          if (!isRefusal(error)) doubt(keys, left);
           throw error;
         });
-        state.isRepeat = false;
+        if (!resumes) setDoubted(0);
         left.shift();
         sum = sumOf(sum, part);
         setResult(sum);
-        follow(part.resumed ?? []);
+        retried.follow(part.resumed ?? []);
       }
       // The browser's Back button, for example, closes even a running dialog.
-      const rest = sum.resumed ? ' Some may have halted or failed again, so look at the list.' : '';
-      if (!isOpen.current) notify(`${verb}: ${tallyOf(sum, total)}.${rest}`);
+      const rest = resumes ? ' Some may have halted or failed again, so look at the list.' : '';
+      if (!isOpen.current) notify(`${verb}: ${tallyOf(sum, total, resumes)}.${rest}`);
     } finally {
       setRunning(false);
     }
     return null;
+  }
+
+  function doubt(keys: readonly string[], left: Batch[]) {
+    setDoubted((count) => (resumes ? count : 0) + keys.length);
+    if (!resumes) return;
+    left.shift();
+    maybeRetried.follow(keys);
   }
 
   const all = counted(total, ...nouns);
@@ -100,7 +112,6 @@ export function BulkDialog(props: Props) {
     isStopped.current = true;
     setStopping(true);
   };
-  const doubted = (!isRunning && run.current?.isRepeat && run.current.left[0]?.keys.length) || 0;
   const action = result ? 'Continue' : isCounted ? `${verb} ${all}` : verb;
   return (
     <Dialog
@@ -112,7 +123,11 @@ export function BulkDialog(props: Props) {
       stop={isRunning ? stop : undefined}
       submit={submit}
     >
-      {result ? <Progress result={result} total={total} fates={fates} /> : props.children}
+      {result ? (
+        <Progress result={result} total={total} retried={resumes && retried} />
+      ) : (
+        props.children
+      )}
       {isStopping && !isFinished && (
         <p class="callout warn">
           {isRunning
@@ -120,7 +135,13 @@ export function BulkDialog(props: Props) {
             : 'Stopped. What is done is not undone.'}
         </p>
       )}
-      {doubted > 0 && (
+      {doubted > 0 && resumes && (
+        <p
+          role="status"
+          class="callout warn"
+        >{`The response for ${counted(doubted, ...nouns)} is lost, so it is not known whether the retry was made, and it is not sent again. Their state now: ${fatesText(maybeRetried.counts, false)}.`}</p>
+      )}
+      {doubted > 0 && !resumes && !isRunning && (
         <p class="callout warn">{`For ${counted(doubted, ...nouns)} of the last request, the outcome is not known yet. Continue sends it again for those that still match.`}</p>
       )}
       {props.asksAboutOutputs && !result && batches.some(({ hasOutputs }) => hasOutputs) && (
@@ -179,11 +200,6 @@ const totalOf = (batches: readonly Batch[]) =>
   batches.reduce((sum, { keys }) => sum + keys.length, 0);
 
 function sumOf(a: BatchResult, b: BatchResult): BatchResult {
-  const causes = new Map(a.causes.map((each) => [each.cause, each]));
-  for (const each of b.causes) {
-    const known = causes.get(each.cause);
-    causes.set(each.cause, known ? { ...known, count: known.count + each.count } : each);
-  }
   return {
     done: a.done + b.done,
     noEffect: a.noEffect + b.noEffect,
@@ -192,32 +208,38 @@ function sumOf(a: BatchResult, b: BatchResult): BatchResult {
     superseded: (a.superseded ?? 0) + (b.superseded ?? 0),
     continuing: (a.continuing ?? 0) + (b.continuing ?? 0),
     unchecked: (a.unchecked ?? 0) + (b.unchecked ?? 0),
-    ...((a.resumed ?? b.resumed) && { resumed: [] }),
-    causes: [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES),
+    causes: sumOfCauses(a.causes, b.causes),
   };
 }
 
-function tallyOf({ done, noEffect, failed, unmatched, resumed }: BatchResult, total: number) {
-  const others = Object.entries({ unchanged: noEffect, failed, 'no longer matched': unmatched })
+function tallyOf(
+  { done, noEffect, failed, unmatched }: BatchResult,
+  total: number,
+  resumes: boolean,
+) {
+  // If a node fails after a retry, the next node finds nothing to retry, although the entity changed.
+  const idle = resumes ? 'had nothing left to retry' : 'unchanged';
+  const others = Object.entries({ [idle]: noEffect, failed, 'no longer matched': unmatched })
     .filter(([, count]) => count > 0)
     .map(([what, count]) => `, ${number(count)} ${what}`);
-  return `${number(done)} of ${number(total)} ${resumed ? 'retried' : 'done'}${others.join('')}`;
+  return `${number(done)} of ${number(total)} ${resumes ? 'retried' : 'done'}${others.join('')}`;
 }
 
 interface ProgressProps {
   result: BatchResult;
   total: number;
-  fates: FateCounts;
+  retried: Followed | false;
 }
 
-function Progress({ result, total, fates }: ProgressProps) {
+function Progress({ result, total, retried }: ProgressProps) {
+  const { counts: fates = {}, halts = [] }: Partial<Followed> = retried || {};
   const { done, noEffect, failed, unmatched, causes, continuing = 0, unchecked = 0 } = result;
   const { superseded = 0 } = result;
   const tone = fates.haltedAgain || fates.failedAgain ? 'alarm' : '';
   return (
     <>
       <progress aria-label="Progress" max={total} value={done + noEffect + failed + unmatched} />
-      <p role="status">{tallyOf(result, total)}</p>
+      <p role="status">{tallyOf(result, total, retried !== false)}</p>
       {fatesText(fates) !== '' && (
         <p role="status" class={`callout fates ${tone}`}>
           {fatesText(fates)}
@@ -242,9 +264,9 @@ function Progress({ result, total, fates }: ProgressProps) {
           continue. Look at those that are still active.
         </p>
       )}
-      {causes.map(({ cause, count, ids }) => (
-        <p key={cause} class="callout alarm">
-          {`${failuresText(count, cause, result.resumed !== undefined)} (such as ${ids.join(', ')})`}
+      {causeLines(halts, causes).map((line) => (
+        <p key={line} class="callout alarm">
+          {line}
         </p>
       ))}
     </>

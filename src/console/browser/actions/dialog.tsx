@@ -1,7 +1,7 @@
 /** The modal form in which a user confirms an action. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { fateSentence } from '../../../support/fates.ts';
+import { fateSentence, isSetback } from '../../../support/fates.ts';
 import type { Outcome } from '../../protocol/actions.ts';
 import { useSession } from '../parts/session.ts';
 import { messageOf } from '../parts/words.ts';
@@ -114,7 +114,7 @@ export function reported({ noEffect, remark, fate }: Outcome, report: string): s
   if (noEffect !== undefined) throw new Error(noEffect);
   const after = remark ?? (fate && fateSentence(fate));
   const text = after === undefined ? report : `${report} ${after}`;
-  if (fate === 'haltedAgain' || fate === 'failedAgain') throw new SetbackError(text);
+  if (isSetback(fate)) throw new SetbackError(text);
   return text;
 }
 

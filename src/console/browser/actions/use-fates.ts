@@ -1,7 +1,13 @@
 /** Follows the entities that a bulk action has resumed, for as long as its dialog is open. */
 import { useRef, useState } from 'preact/hooks';
-import { countFates, type Fate, type FateCounts, isOpen } from '../../../support/fates.ts';
-import type { Fates } from '../../protocol/actions.ts';
+import {
+  countFates,
+  type FailureGroup,
+  type Fate,
+  type FateCounts,
+  isOpen,
+} from '../../../support/fates.ts';
+import { type Fates, sumOfCauses } from '../../protocol/actions.ts';
 import type { Place } from '../../protocol/place.ts';
 import { sleep } from '../parts/platform.ts';
 import { post } from '../parts/requests.ts';
@@ -10,13 +16,20 @@ const KEYS_PER_REQUEST = 200;
 /** The pause after each request, so that following many entities does not load the cluster. */
 const PAUSE_MS = 500;
 
-/** Returns the counts, and a function that adds keys. */
-export function useFates({ machine }: Place, isShown: { readonly current: boolean }) {
+export interface Followed {
+  readonly counts: FateCounts;
+  /** The causes of those that are halted. */
+  readonly halts: readonly FailureGroup[];
+  follow(keys: readonly string[]): void;
+}
+
+export function useFates({ machine }: Place, isShown: { readonly current: boolean }): Followed {
   const { current: fates } = useRef(new Map<string, Fate>());
   /** The keys whose fates may still change, in the order in which they are read next. */
   const { current: waiting } = useRef<string[]>([]);
   const isPolling = useRef(false);
   const [counts, setCounts] = useState<FateCounts>({});
+  const [halts, setHalts] = useState<readonly FailureGroup[]>([]);
 
   async function poll() {
     isPolling.current = true;
@@ -29,6 +42,7 @@ export function useFates({ machine }: Place, isShown: { readonly current: boolea
         if (isOpen(fate)) waiting.push(key);
       }
       setCounts(countFates(fates.values()));
+      if (reply) setHalts((known) => sumOfCauses(known, reply.halts));
       await sleep(PAUSE_MS);
     }
     isPolling.current = false;
@@ -41,5 +55,5 @@ export function useFates({ machine }: Place, isShown: { readonly current: boolea
     if (!isPolling.current) void poll();
   }
 
-  return [counts, follow] as const;
+  return { counts, halts, follow };
 }

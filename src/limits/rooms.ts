@@ -32,6 +32,8 @@ export const ROOMS = {
   deployRecheckMs: 500,
   /** How many earlier machines of a kind are recognized in a rollback. */
   maxOutlines: 100,
+  /** The encoded rooms in one reply of a node. With its other fields, it fits into a payload. */
+  replyBytes: 4_000_000,
   /** The total encoded size of the rooms in one result of `list`. */
   maxListBytes: 67_108_864,
   /**

@@ -118,9 +118,20 @@ export class WorkLine {
   /** Lets work wait in a lane. What `run` throws is an uncaught exception, as in a timer. */
   add(lane: Lane, run: () => void, bytes = 0): void {
     const at = this.#clock.now();
-    this.#uncheckedCount = 0;
     this.bytes += bytes;
     this.#lanes[lane].push({ run, bytes, at, busyMs: this.gauge.busyMs });
+    this.#added(lane, at);
+  }
+
+  /** Lets messages that were held elsewhere wait before the others, which have arrived later. */
+  addFirst(runs: readonly (() => void)[]): void {
+    const at = this.#clock.now();
+    this.#messages.prepend(runs.map((run) => ({ run, bytes: 0, at, busyMs: this.gauge.busyMs })));
+    this.#added(LANE.messages, at);
+  }
+
+  #added(lane: Lane, at: number): void {
+    this.#uncheckedCount = 0;
     this.hasMessages ||= lane === LANE.messages;
     if (this.#isSlicing) return;
     this.gauge.idled(at - this.#workedAt);

@@ -1,7 +1,8 @@
 /** One node's part of a list of rooms. */
+
 import * as v from 'valibot';
 import { matchesState, type StateValue } from 'xstate';
-import { MOVES } from '../limits/moves.ts';
+import { ROOMS } from '../limits/rooms.ts';
 import { statesOf } from '../xstate/machines.ts';
 import { listedState } from './listed-state.ts';
 import { failure, type Outcome, QUERY, type Query, type Result } from './protocol.ts';
@@ -21,7 +22,7 @@ export function localPage(host: RoomHost, carrier: Room['carrier'], query: unkno
   for (const room of firstRooms(host.rooms.valuesAfter(query.after), { ...query, shards })) {
     const bytes = listedState(room);
     size += Buffer.byteLength(room.key) + bytes.length;
-    page.isCut = size > MOVES.partBytes && page.items.length > 0;
+    page.isCut = size > ROOMS.replyBytes && page.items.length > 0;
     if (page.isCut) break;
     page.items.push([room.key, bytes]);
   }

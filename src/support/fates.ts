@@ -57,8 +57,8 @@ export const isSetback = (fate: Fate | undefined): boolean =>
   fate === 'haltedAgain' || fate === 'failedAgain';
 
 /**
- * A line for each cause, as in "4 halted: no such street (such as parcels/x1)". `failures` are those
- * of the action itself.
+ * A line for each cause, as in "4 halted: no such street (such as parcels/x1)". `failures` are
+ * those of the action itself.
  */
 export function causeLines(halts: readonly FailureGroup[], failures: readonly FailureGroup[]) {
   return Object.entries({ halted: halts, failed: failures }).flatMap(([what, groups]) =>

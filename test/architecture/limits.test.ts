@@ -5,6 +5,7 @@ import { DURABLE } from '../../src/limits/durable.ts';
 import { LINE } from '../../src/limits/line.ts';
 import { MOVES } from '../../src/limits/moves.ts';
 import { PRESENCE } from '../../src/limits/presence.ts';
+import { ROOMS } from '../../src/limits/rooms.ts';
 import { SERVICES } from '../../src/limits/services.ts';
 import { SHARDING } from '../../src/limits/sharding.ts';
 import { PERMITS, STEPS } from '../../src/limits/steps.ts';
@@ -103,7 +104,8 @@ const RELATIONS: readonly (readonly [reason: string, number, '<' | '<=' | '=', n
   ['a backfill outlasts the lease of a dead node', LEASE_MS, '<', BACKFILLS.timeoutMs],
 
   ['a settled machine reaches its next owner in time', MOVES.settleMs, '<', MOVES.holdMs],
-  ['a part of a state fits into a payload', MOVES.partBytes, '<', SHARDING.maxPayloadBytes],
+  ['a part of a state fits into a message', MOVES.partBytes, '<', LIMITS.maxMessageBytes - 32_768],
+  ['a page of rooms fits into a payload', ROOMS.replyBytes, '<', SHARDING.maxPayloadBytes],
   [
     'a move holds all requests and as many notifications',
     MOVES.maxHeldRequests,

@@ -75,6 +75,12 @@ export interface ActorState {
   readonly state: unknown;
 }
 
+/**
+ * - `ahead`: a message of a move, which overtakes all messages except earlier ones of moves.
+ * - `behind`: a message of a move that overtakes nothing, so that the later ones wait for it too.
+ */
+export type Precedence = 'ahead' | 'behind' | undefined;
+
 export interface LocalActor {
   receive(message: unknown, from: Sender): void;
   receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender, trace?: string): void;
@@ -101,6 +107,8 @@ export interface LocalActor {
   markSends?(): (() => boolean) | undefined;
   /** The number of messages that count towards `limits.maxMailbox`. */
   mailboxLength?(): number;
+  /** For an endpoint: whether the message may overtake those that wait for the thread. */
+  precedenceOf?(message: unknown): Precedence;
   /** For a receiver with a queue of its own: whether its senders should pause. */
   isBackedUp?(): boolean;
   /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */

@@ -3,7 +3,8 @@
  * else lets it wait in the work line.
  *
  * Only a message that may run the application's code has to fit into a time slice. The others wait
- * only behind earlier messages, so that nothing overtakes a message that has been read.
+ * only behind earlier messages, so that nothing overtakes a message that has been read. The
+ * exceptions are in `precedence.ts`.
  */
 import { lengthOf } from '../../codec/bytes.ts';
 import { MalformedError } from '../../codec/malformed.ts';
@@ -17,8 +18,10 @@ import type { WorkLine } from '../../load/work-line.ts';
 import type { Bytes, Clock } from '../../ports.ts';
 import { Fifo } from '../../support/fifo.ts';
 import { type DataSink, readData, SYSTEM_ACTOR } from '../../wire/data.ts';
-import type { ActorTable, LocalActor } from './actor-table.ts';
+import type { ActorTable, LocalActor, Precedence } from './actor-table.ts';
 import type { IncomingAsks } from './incoming-asks.ts';
+import type { PendingAsks } from './pending-asks.ts';
+import { systemPrecedence } from './precedence.ts';
 
 /** What the gates of one node share. */
 export interface GateHost {
@@ -37,7 +40,8 @@ export interface GateHost {
 interface Receiver extends Required<Omit<DataSink, 'asked' | 'handled'>> {
   readonly incomingAsks: Pick<IncomingAsks, 'fail'>;
   acceptsAsk(target: number, ask: number): boolean;
-  countRefused(): void;
+  readonly pending: Pick<PendingAsks, 'get'>;
+  countReceived(count: number): void;
   asked(...ask: [...Parameters<DataSink['asked']>, isAccepted: boolean, found?: LocalActor]): void;
   /** Null once the association is closed. */
   readonly outbox: object | null;
@@ -53,6 +57,8 @@ export class MessageGate implements DataSink {
   #uncountedBytes = 0;
   /** The peer's asks to actors that wait in the line. */
   readonly #asks = new Fifo<TimedCall>();
+  /** The peer's messages of moves that wait in the line. */
+  #waitingMoves = 0;
 
   constructor(to: Receiver, reader: Reader, host: GateHost) {
     this.#to = to;
@@ -75,11 +81,15 @@ export class MessageGate implements DataSink {
   sent(target: number, payload: unknown, bytes: number): void {
     const name: unknown = target === SYSTEM_ACTOR && Array.isArray(payload) && payload[0];
     const runsCode = target !== SYSTEM_ACTOR || name === 'topic';
+    const mayStart = runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
+    if (mayStart) return this.#to.sent(target, payload, bytes);
     // A stopping peer waits for its marker, and has no time for this node's backlog.
-    const mayStart =
-      name === 'queue.mark' || (runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages);
-    if (mayStart) this.#to.sent(target, payload, bytes);
-    else this.#wait(this.#to.sent, target, payload, bytes);
+    if (name === 'queue.mark') return this.#overtake(1, this.#to.sent, target, payload, bytes);
+    const precedence =
+      target === SYSTEM_ACTOR
+        ? systemPrecedence(payload)
+        : this.#host.table.get(target)?.precedenceOf?.(payload);
+    this.#pass(precedence, 1, this.#to.sent, target, payload, bytes);
   }
 
   asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void {
@@ -91,7 +101,10 @@ export class MessageGate implements DataSink {
     const mayStart = runsCode ? this.#line.admitsMessage() : !this.#line.hasMessages;
     if (mayStart) this.#to.asked(target, ask, timeoutMs, payload, bytes, isAccepted, actor);
     else if (runsCode && isAccepted) this.#waitOrRefuse(target, ask, timeoutMs, payload, bytes);
-    else this.#wait(this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
+    else {
+      const precedence = target === SYSTEM_ACTOR ? systemPrecedence(payload) : undefined;
+      this.#pass(precedence, 1, this.#to.asked, target, ask, timeoutMs, payload, bytes, isAccepted);
+    }
   }
 
   /**
@@ -110,7 +123,7 @@ export class MessageGate implements DataSink {
     const isStuck = oldest && now - oldest.readAt >= oldest.timeoutMs + LINE.overdueMs;
     if (isStuck && timeoutMs <= oldest.timeoutMs) {
       this.#to.incomingAsks.fail(target, ask, 'busy', 'no', NODE_OVERLOADED);
-      return this.#wait(this.#to.countRefused);
+      return this.#wait(this.#to.countReceived, 1);
     }
     this.#asks.push({ readAt: now, timeoutMs });
     this.#wait(() => {
@@ -120,13 +133,13 @@ export class MessageGate implements DataSink {
   }
 
   replied(ask: number, payload: unknown): void {
-    if (this.#line.hasMessages) this.#wait(this.#to.replied, ask, payload);
-    else this.#to.replied(ask, payload);
+    if (!this.#line.hasMessages) this.#to.replied(ask, payload);
+    else this.#pass(this.#to.pending.get(ask)?.precedence, 0, this.#to.replied, ask, payload);
   }
 
   failed(ask: number, payload: unknown): void {
-    if (this.#line.hasMessages) this.#wait(this.#to.failed, ask, payload);
-    else this.#to.failed(ask, payload);
+    if (!this.#line.hasMessages) this.#to.failed(ask, payload);
+    else this.#pass(this.#to.pending.get(ask)?.precedence, 0, this.#to.failed, ask, payload);
   }
 
   cancelled(ask: number): void {
@@ -146,6 +159,35 @@ export class MessageGate implements DataSink {
 
   handled(): void {
     this.#host.keepAlive?.();
+  }
+
+  /** Handles a message while others wait. `count` is what it adds to the association's tally. */
+  #pass<TArgs extends unknown[]>(
+    precedence: Precedence,
+    count: number,
+    method: (...args: TArgs) => void,
+    ...args: TArgs
+  ): void {
+    if (precedence === undefined) return this.#wait(method, ...args);
+    if (precedence === 'ahead' && this.#waitingMoves === 0)
+      return this.#overtake(count, method, ...args);
+    this.#waitingMoves += 1;
+    this.#wait(() => {
+      this.#waitingMoves -= 1;
+      method.apply(this.#to, args);
+    });
+  }
+
+  /** The message is counted only at its place, because the peer's own count may still wait. */
+  #overtake<TArgs extends unknown[]>(
+    count: number,
+    method: (...args: TArgs) => void,
+    ...args: TArgs
+  ): void {
+    method.apply(this.#to, args);
+    if (count === 0 || !this.#line.hasMessages) return;
+    this.#to.countReceived(-count);
+    this.#wait(this.#to.countReceived, count);
   }
 
   /** Takes a method and its arguments, because a closure would slow down the other messages too. */

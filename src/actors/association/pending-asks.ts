@@ -1,4 +1,5 @@
 import { FIXED } from '../../limits.ts';
+import type { Precedence } from './actor-table.ts';
 
 /** What all kinds of pending requests have in common. */
 export interface Waiting {
@@ -9,6 +10,8 @@ export interface Waiting {
 
 export interface PendingAsk extends Waiting {
   readonly target: number;
+  /** That of the reply. */
+  readonly precedence?: Precedence;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
 }

@@ -12,7 +12,7 @@ import { kept } from '../../codec/byte-strings.ts';
 import type { Timer } from '../../ports.ts';
 import { doneWithin } from '../../support/timers.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
-import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
+import { isActorNumber, type LocalActor, type Precedence } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import type { ReplyTo } from '../association/reply-to.ts';
 import {
@@ -50,6 +50,7 @@ export interface EndpointHandler {
   /** Whether it is about to announce that it serves shards. */
   readonly isJoining?: boolean;
   received(message: unknown, from: Association): void;
+  precedenceOf?(message: unknown): Precedence;
   /** Whether the senders of one-way messages should pause. */
   isBackedUp?(): boolean;
   /** An endpoint of any node has a new notice. */
@@ -334,6 +335,7 @@ function actorOf(handler: EndpointHandler): LocalActor {
     // `isChild` refuses a remote `stop`: only the endpoint's owner may close it.
     isChild: true,
     receive: (message, from: Association) => handler.received(message, from),
+    precedenceOf: (message) => handler.precedenceOf?.(message),
     isBackedUp: () => handler.isBackedUp?.() === true,
     receiveAsk: (_, replyTo) => replyTo.fail('failed', 'no'),
     snapshot: () => null,

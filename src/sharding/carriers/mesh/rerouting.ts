@@ -159,7 +159,10 @@ export class Rerouting {
       move.awaits === 'route'
         ? !isRetry && (route || !expectsOwner(shard))
         : move.awaits === 'release' && isBack;
-    const waitMs = move.awaits === 'release' ? MOVES.holdMs : this.ownerWaitMs;
+    // An overloaded former owner releases a shard long before it has returned all its requests.
+    const waitMs = { release: MOVES.holdMs, flush: MOVES.maxHoldMs, route: this.ownerWaitMs }[
+      move.awaits
+    ];
     const deadline = since + (isRetry ? RETRY_MS : waitMs);
     if (!isReady && clock.now() < deadline) return deadline;
     if (isRetry) route.retries += 1;

@@ -1,0 +1,202 @@
+/** Rooms, singletons and shards move between nodes whose threads have a backlog. */
+import { expect, test } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { reply } from '../../src/machine.ts';
+import { rooms } from '../../src/rooms/index.ts';
+import { actorHandler, Client, meshTransport, message, Node } from '../../src/sharding/index.ts';
+import {
+  type BlockingCluster,
+  blockingCluster,
+  outcomeOf,
+  type Receiver,
+  range,
+} from './blocking.ts';
+
+const PATIENT = { timeoutMs: 120_000 };
+const KEYS = range(20).map((key) => `t-${key}`);
+
+function counter({ work }: BlockingCluster, node: string) {
+  return createMachine({
+    context: { count: 0, padding: '' },
+    on: {
+      add: {
+        actions: [
+          assign({
+            count: ({ context }) => context.count + 1,
+            padding: ({ event }) => 'x'.repeat(event.bytes ?? 0),
+          }),
+          reply(({ context }) => context.count),
+        ],
+      },
+      work: { actions: [({ event }) => void work(node, event.id), reply(() => 'done')] },
+    },
+  });
+}
+
+/** `n2` runs all rooms and the singleton, and `n3` has yet to call `serve`. */
+async function game() {
+  const site = await blockingCluster({ nodes: 3 });
+  const { cluster, sim, events, work } = site;
+  const serve = async (node: string, forMs = 5_000) => {
+    const machine = counter(site, node);
+    rooms(cluster(node), { name: 'tables', machine });
+    cluster(node).actors.behaviors.register('lobby', machine);
+    void cluster(node).actors.singleton('lobby', { minNodes: 1, handOver: true });
+    if (forMs > 0) await sim.advance(forMs);
+  };
+  await serve('n2');
+  const tables = rooms<ReturnType<typeof counter>>(cluster('n1'), { name: 'tables' });
+  await sim.settle(Promise.all(KEYS.map((key) => tables.create(key))));
+  const add = () => {
+    const refs = [...KEYS.map((key) => tables.get(key)), cluster('n1').actors.whereis('lobby')];
+    const asks = refs.map((ref) => outcomeOf((ref as Receiver).ask({ type: 'add' }, PATIENT)));
+    return sim.settle(Promise.all(asks));
+  };
+  /** Gives the node 50 ms of work for each message. */
+  const flood = async (node: string, count: number) => {
+    const topic = `flood-${node}`;
+    cluster(node)
+      .topic(topic)
+      .messages$.subscribe(() => work(node, 'flood'));
+    await sim.advance(100);
+    for (const id of range(count)) cluster('n1').topic(topic).publish(id);
+    await sim.advance(500);
+  };
+  const warnings = () =>
+    events.flatMap((event) =>
+      event.type === 'warning' && event.code !== 'CHARTMESH_NODE_OVERLOADED' ? event.message : [],
+    );
+  return { ...site, serve, tables, add, flood, warnings };
+}
+
+test.each([1, 150])(
+  'rooms and a singleton move to a node with a backlog of 40 s, on links of %i ms',
+  async (ms) => {
+    const { cluster, sim, serve, add, flood, warnings } = await game();
+    sim.degrade({ latencyMs: { min: ms, max: ms } });
+    await serve('n3');
+    await add();
+    await flood('n3', 800);
+    await sim.settle(cluster('n2').stop());
+    await sim.advance(45_000);
+    expect(await add()).toEqual(Array(21).fill('2'));
+    expect(warnings()).toEqual([]);
+  },
+);
+
+test('states of 1.2 MB move to a node with a backlog of 40 s', async () => {
+  const { cluster, sim, serve, tables, flood, warnings } = await game();
+  await serve('n3');
+  const add = (bytes: number) =>
+    sim.settle(
+      Promise.all(
+        KEYS.slice(0, 6).map((key) => tables.get(key).ask({ type: 'add', bytes }, PATIENT)),
+      ),
+    );
+  await add(1_200_000);
+  await flood('n3', 800);
+  await sim.settle(cluster('n2').stop());
+  await sim.advance(45_000);
+  expect(warnings().filter((text) => !text.includes('holds about'))).toEqual([]);
+  expect(await add(0)).toEqual([2, 2, 2, 2, 2, 2]);
+});
+
+test('rooms leave a node before its backlog has run, so that a kill after the grace period loses none', async () => {
+  const { cluster, sim, serve, tables, add, flood } = await game();
+  await serve('n3');
+  await add();
+  await flood('n2', 800);
+  void cluster('n2')
+    .stop()
+    .catch(() => {});
+  await sim.advance(10_000);
+  sim.kill('n2');
+  await sim.advance(20_000);
+  const counts = KEYS.map((key) => outcomeOf(tables.get(key).ask({ type: 'add' })));
+  expect(await sim.settle(Promise.all(counts))).toEqual(Array(20).fill('2'));
+});
+
+test('a deploy at three times the capacity keeps all rooms and the singleton, and blocks no node for long', async () => {
+  const { cluster, sim, serve, tables, add, atRate, warnings, longestBlockMs } = await game();
+  await add();
+  const ask = (id: number) => outcomeOf(tables.get(`t-${id % 20}`).ask({ type: 'work', id }));
+  let stopped: Promise<void> | undefined;
+  await atRate(60, 30_000, (id) => {
+    if (id === 480) void serve('n3', 0);
+    if (id === 540) stopped = cluster('n2').stop();
+    return ask(id);
+  });
+  await sim.settle(Promise.resolve(stopped));
+  expect(await add()).toEqual(Array(21).fill('2'));
+  expect(warnings()).toEqual([]);
+  expect(longestBlockMs('n3')).toBeLessThanOrEqual(550);
+});
+
+test('the asks that have waited for their shard run in slices', async () => {
+  const { cluster, sim, serve, tables, longestBlockMs } = await game();
+  await serve('n3');
+  // The caller learns of the move at once, but the states reach their next node 3 s later.
+  sim.degrade({ latencyMs: { min: 1_000, max: 1_000 } }, 'n2', 'n3');
+  const stopped = cluster('n2').stop();
+  await sim.advance(1_500);
+  const asks = range(100).map((id) =>
+    outcomeOf(tables.get('t-5').ask({ type: 'work', id }, PATIENT)),
+  );
+  await sim.settle(stopped);
+  expect(new Set(await sim.settle(Promise.all(asks)))).toEqual(new Set(['done']));
+  expect(longestBlockMs('n3')).toBeLessThanOrEqual(550);
+});
+
+test('the notifies of a key keep their order if its shard moves during a backlog of 15 s', async () => {
+  const { cluster, sim, work, runs } = await blockingCluster({ nodes: 3 });
+  const note = message<{ id: number }, void>('note');
+  const serve = (name: string) => {
+    const handler = actorHandler(
+      () =>
+        ({ id }: { id: number }) =>
+          void work(name, id),
+      { cacheSize: 10 },
+    );
+    void new Node({ transport: meshTransport(cluster(name)), numShards: 16, handler }).run();
+  };
+  serve('n2');
+  const client = new Client({ transport: meshTransport(cluster('n1')), numShards: 16 });
+  await sim.advance(5_000);
+  const notify = (id: number) => client.key(`k${id % 10}`).notify(note, { id });
+  for (const id of range(10)) notify(id);
+  await sim.advance(1_000);
+  for (const id of range(290)) notify(10 + id);
+  await sim.advance(500);
+  serve('n3');
+  await sim.advance(3_000);
+  for (const id of range(20)) notify(300 + id);
+  await sim.advance(40_000);
+  expect(runs.some(({ node }) => node === 'n3')).toBe(true);
+  const byKey = runs.map(({ id }) => Number(id)).toSorted((a, b) => (a % 10) - (b % 10));
+  expect(byKey).toEqual(range(320).toSorted((a, b) => (a % 10) - (b % 10)));
+});
+
+test('links that are replaced during a backlog report no overtaking message as lost', async () => {
+  const secrets = [
+    'the first secret of the cluster',
+    'its second secret',
+    'and then its third one',
+  ];
+  const config = { clusterSecret: secrets.slice(0, 1), limits: { secretGraceMs: 300 } };
+  const { actor, cluster, sim, events } = await blockingCluster({ config });
+  const ref = await actor();
+  const replaceLink = async (count: number) => {
+    for (const node of ['n1', 'n2']) cluster(node).setSecrets(secrets.slice(0, count).toReversed());
+    await sim.advance(8_000);
+  };
+  for (const id of range(400)) ref.send({ type: 'act', id });
+  await replaceLink(2);
+  cluster('n1').actors.behaviors.register('idle', () => {});
+  const idle = await sim.settle(cluster('n1').actors.spawn('idle'));
+  await sim.settle(cluster('n1').actors.register('idle', idle));
+  await sim.advance(20_000);
+  await replaceLink(3);
+  const opened = events.filter(({ type, on }) => type === 'session.opened' && on === 'n2');
+  expect(opened).toHaveLength(2);
+  expect(events.filter(({ type }) => type === 'letter.dead')).toEqual([]);
+});

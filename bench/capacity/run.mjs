@@ -1,5 +1,5 @@
 // Measures what an event and an order cost the database server, and prints the tables of
-// docs/production/scaling.md. The loads are those of bench/durable and bench/workflows.
+// README.md. The loads are those of bench/durable and bench/workflows.
 //   node bench/capacity/run.mjs [--rounds 3] [--ms 3000]
 import pg from 'pg';
 import { withProcesses } from '../../harness/fleet.mjs';

@@ -1,4 +1,4 @@
-/** What docs/cluster/rooms.md says of the writes that presence costs an entity. */
+/** What bench/web/README.md says of the writes that presence costs an entity. */
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { connect } from '../../src/client/index.ts';

@@ -5,6 +5,7 @@
 import './loopback-guard.cjs';
 import { parseArgs } from 'node:util';
 import { npmCommand } from './npm-command.mjs';
+import { recordingObstacle } from './provenance.mjs';
 
 const MAX = 1_000_000_000;
 
@@ -55,8 +56,15 @@ export function readOptions(kinds, argv = process.argv) {
     console.log(help(kinds, argv));
     process.exit(0);
   }
-  if (read.problem === null) return read.values;
-  refuse(`${read.problem}\n${usage(kinds, argv)}`);
+  if (read.problem !== null) refuse(`${read.problem}\n${usage(kinds, argv)}`);
+  // The caller first refuses the combinations of options that it does not allow.
+  if (argv.includes('--record')) process.nextTick(refuseUnknownCode);
+  return read.values;
+}
+
+function refuseUnknownCode() {
+  const obstacle = recordingObstacle();
+  if (obstacle) refuse(obstacle);
 }
 
 /** Ends the process with the exit code of a wrong command line. */

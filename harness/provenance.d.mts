@@ -6,4 +6,5 @@ export interface Provenance {
 
 export function releaseOf(checkout?: string): string | null;
 export function provenance(checkout?: string): Provenance;
-export function isClean(measured: Provenance): boolean;
+export function isInHistory(measured: Provenance, branch: string, checkout?: string): boolean;
+export function recordingObstacle(checkout?: string): string | null;

@@ -1,5 +1,5 @@
 // Which code a campaign has measured: its version, its commit and its sources.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,18 +11,15 @@ const WRITTEN = [':!docs/figures', ':!docs/internals/reliability.md'];
 /** The version that the checkout releases, or null while its changelog has unreleased changes. */
 export function releaseOf(checkout = ROOT) {
   const isUnreleased = /^## \[?Unreleased\b/im.test(read(checkout, 'CHANGELOG.md'));
-  return isUnreleased ? null : JSON.parse(read(checkout, 'package.json')).version;
+  return isUnreleased ? null : versionOf(checkout);
 }
 
 /**
- * `version` is that of a release, such as `0.3.0`, and otherwise `after 0.3.0`. `commit` ends in `+`
- * when the working files differ from it. `source` is git's hash of `src/` in that commit, which
- * commits of documents and figures leave unchanged.
+ * `commit` ends in `+` when the working files differ from it. `source` is git's hash of `src/` in
+ * that commit, which commits of documents and figures leave unchanged.
  */
 export function provenance(checkout = ROOT) {
-  // package.json may already have the next version, so the changelog names the last release.
-  const [, last] = /^## \[(\d[^\]]*)\]/m.exec(read(checkout, 'CHANGELOG.md'));
-  const version = releaseOf(checkout) ?? `after ${last}`;
+  const version = versionOf(checkout);
   const git = (...args) =>
     execFileSync('git', args, { cwd: checkout, encoding: 'utf8', stdio: 'pipe' }).trim();
   try {
@@ -34,9 +31,21 @@ export function provenance(checkout = ROOT) {
   }
 }
 
-/** Whether the measured code is exactly that of a known commit. */
-export function isClean({ commit }) {
-  return /^[0-9a-f]+$/.test(commit);
+/** Whether the history of `branch` contains exactly the measured code, so that anybody can check it. */
+export function isInHistory({ commit }, branch, checkout = ROOT) {
+  const args = ['merge-base', '--is-ancestor', commit, branch];
+  return spawnSync('git', args, { cwd: checkout }).status === 0;
+}
+
+/** Why results of the checkout must not be recorded, or null. */
+export function recordingObstacle(checkout = ROOT) {
+  const measured = provenance(checkout);
+  if (isInHistory(measured, 'main', checkout)) return null;
+  return `--record needs a commit of the branch main without changes, and this is ${measured.commit}. Commit and merge your work first, because nobody could check the results otherwise.`;
+}
+
+function versionOf(checkout) {
+  return JSON.parse(read(checkout, 'package.json')).version;
 }
 
 function read(checkout, name) {

@@ -8,8 +8,8 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { spawn } from '../harness/child-process.mjs';
-import { flag, readOptions } from '../harness/options.mjs';
-import { isClean, provenance } from '../harness/provenance.mjs';
+import { flag, readOptions, refuse } from '../harness/options.mjs';
+import { provenance, recordingObstacle } from '../harness/provenance.mjs';
 import { circumstances, save } from '../harness/report.mjs';
 import {
   CAMPAIGNS,
@@ -40,10 +40,9 @@ process.on('SIGINT', () => {
 const failed = new Set();
 for (const [index, campaign] of due.entries()) {
   const { command } = campaign;
-  if (record && !isClean(provenance())) {
-    console.error('Results of uncommitted code do not count: commit your changes, and run again.');
-    process.exit(2);
-  }
+  // The checkout may have changed during the last campaign.
+  const obstacle = record && recordingObstacle();
+  if (obstacle) refuse(obstacle);
   console.log(`\n[${index + 1} of ${due.length}] ${command}`);
   const startedMs = performance.now();
   const status = await run(command);

@@ -14,7 +14,7 @@ import { machine } from '../support/machine.mjs';
 import { costsIn, showCosts } from '../support/profile.mjs';
 import { duels } from '../support/rounds.mjs';
 
-const TARGETS = ['handler', 'transition', 'machine', 'changing'];
+const TARGETS = ['handler', 'transition', 'machine', 'changing', 'method'];
 const { ms, top, target, payload, phase, caller, secret, entities, load, json } = readOptions({
   ms: whole(5_000, { min: 50, max: 60_000 }),
   top: whole(16, { max: 1_000 }),

@@ -5,7 +5,7 @@ export const RIVALS = [
   {
     name: 'Restate',
     file: 'restate.mjs',
-    packages: ['@restatedev/restate-server@1.8.1', '@restatedev/restate-sdk@1.17.2'],
+    packages: ['@restatedev/restate-server@1.8.1', '@restatedev/restate-sdk@1.18.4'],
     loads: '@restatedev/restate-sdk',
     startsServer: true,
     // Its server asks GitHub for newer releases, also with telemetry off.
@@ -20,7 +20,7 @@ export const RIVALS = [
   {
     name: 'Graphile Worker',
     file: 'graphile.mjs',
-    packages: ['graphile-worker@0.17.3'],
+    packages: ['graphile-worker@0.18.1'],
     loads: 'graphile-worker',
   },
 ];

@@ -3,7 +3,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { COMMANDS } from '../../../harness/commands.mjs';
 import { section, tableRows } from '../../../harness/manual/markdown.ts';
-import { provenance, releaseOf } from '../../../harness/provenance.mjs';
+import {
+  isInHistory,
+  provenance,
+  recordingObstacle,
+  releaseOf,
+} from '../../../harness/provenance.mjs';
 import {
   CAMPAIGNS,
   crashed,
@@ -46,6 +51,12 @@ test('in a release commit, every recorded campaign result has passed and was mea
   expect(releaseOf() === null ? [] : dueCampaigns(recorded, provenance()), advice).toEqual([]);
 });
 
+test('each recorded result of this version names a commit in the history', () => {
+  const present = recorded.filter(({ version }) => version === provenance().version);
+  const unknown = present.filter((each) => !isInHistory(each, 'HEAD'));
+  expect(unknown.map(({ name, commit }) => `${name}: ${commit}`)).toEqual([]);
+});
+
 test('a release runs every campaign that `npm run campaign` knows', () => {
   const run = CAMPAIGNS.flatMap(({ command }) => /campaign -- (\S+)/.exec(command)?.[1] ?? []);
   expect(new Set([...run, 'all'])).toEqual(new Set(Object.keys(COMMANDS.campaign ?? {})));
@@ -64,9 +75,7 @@ test.each([
   [{ commit: '789abc' }, true, true],
   [{ source: '789abc' }, true, true],
   [{ version: '1.1.0' }, false, false],
-  [{ version: 'after 1.2.0' }, false, false],
-  [{ commit: 'abc123+' }, false, false],
-  [{ commit: 'unknown' }, false, false],
+  [{ version: '1.2.0-rc.1' }, false, false],
 ])(
   'for a campaign result with %j, "valid for release 1.2.0" is %s, and "needs no new run" is %s',
   (changes, counts, isKept) => {
@@ -96,15 +105,15 @@ describe('the provenance that a campaign records for the measured code', () => {
       git('add', '.');
       git('commit', '--no-gpg-sign', '--message', 'Change');
     };
-    git('init');
+    git('init', '--initial-branch', 'main');
     commit();
-    return { folder, commit };
+    return { folder, commit, git };
   }
 
   test.each([
     ['## [1.2.0]', '1.2.0', '1.2.0'],
-    ['## Unreleased', null, 'after 1.1.0'],
-    ['## [Unreleased]\n\n## [1.2.0]', null, 'after 1.2.0'],
+    ['## Unreleased', null, '1.2.0'],
+    ['## [Unreleased]\n\n## [1.2.0]', null, '1.2.0'],
   ])(
     'with %j in the changelog, names the release %s and the version %j',
     (text, release, version) => {
@@ -112,6 +121,18 @@ describe('the provenance that a campaign records for the measured code', () => {
       expect([releaseOf(folder), provenance(folder).version]).toEqual([release, version]);
     },
   );
+
+  test('allows `--record` only on a commit of main without changes', () => {
+    const { folder, commit, git } = checkout('## Unreleased');
+    expect(recordingObstacle(folder)).toBeNull();
+    git('switch', '--create', 'topic');
+    writeFileSync(`${folder}/src/index.ts`, 'two');
+    expect(recordingObstacle(folder)).toMatch(/needs a commit of the branch main .* is \w+\+\./);
+    commit();
+    expect(recordingObstacle(folder)).toMatch(/needs a commit of the branch main .* is \w+\./);
+    git('branch', '--force', 'main');
+    expect(recordingObstacle(folder)).toBeNull();
+  });
 
   test('keeps its source hash when results are written and committed, and changes it when src/ changes', () => {
     const { folder, commit } = checkout('## [1.2.0]');
@@ -147,17 +168,6 @@ test('a campaign has one row under its guarantee: the test, the result, the vers
       '`campaign -- races`',
     ],
   ]);
-});
-
-test('the row of a campaign says "modified" if the measured code had uncommitted changes', () => {
-  expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain('| 1.2.0, modified |');
-});
-
-test('the page explains the marks "after" and "modified" only if a row has one', () => {
-  const legend = 'A row marked "after" a version has measured a later commit';
-  expect(reliabilityPage(races)).not.toContain(legend);
-  expect(reliabilityPage(racesWith({ version: 'after 1.2.0' }))).toContain(legend);
-  expect(reliabilityPage(racesWith({ commit: 'abc123+' }))).toContain(legend);
 });
 
 test('a campaign that misses only a goal for speed passes, and its row shows the rounded time without the goal', () => {

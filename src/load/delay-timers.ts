@@ -1,14 +1,14 @@
 /**
  * The timers for the delays of actors and rooms. A delay that has become due runs in a slice of the
- * line, and behind the messages that were read before. Otherwise a deadline could beat a punctual
- * payment.
+ * line, and behind the messages for its machine that were read before.
  */
 import type { Clock, Timer } from '../ports.ts';
 import { LANE, type Lane } from './lanes.ts';
+import type { Origin, Subject } from './message-lane.ts';
 
 interface Line {
   admits(lane: Lane): boolean;
-  add(lane: Lane, run: () => void): void;
+  addMessage(run: () => void, origin: Origin): void;
 }
 
 export class DelayTimers {
@@ -20,13 +20,11 @@ export class DelayTimers {
     this.#line = line;
   }
 
-  set(clock: Clock, fire: () => void, delayMs: number): Timer {
+  set(clock: Clock, fire: () => void, delayMs: number, subject?: Subject): Timer {
     const timer: Timer = clock.setTimeout(() => {
       if (this.#line.admits(LANE.messages)) return fire();
       this.#waiting.add(timer);
-      this.#line.add(LANE.messages, () => {
-        if (this.#waiting.delete(timer)) fire();
-      });
+      this.#line.addMessage(() => this.#waiting.delete(timer) && fire(), { subject });
     }, delayMs);
     return timer;
   }

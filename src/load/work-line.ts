@@ -6,7 +6,7 @@
  * alternates between a pause, in which the event loop polls, and a slice that the lanes share
  * equally. These invariants hold:
  *
- * - The work of one lane starts in the order in which it has arrived.
+ * - The work of one lane starts in the order of its arrival, except as `message-lane.ts` says.
  * - The line never drops work, and a further slice is planned whenever work waits.
  * - Work that has waited runs without an async context.
  *
@@ -19,6 +19,7 @@ import { atEndOfPoll } from '../support/planned.ts';
 import { runWithoutContext } from '../system/no-context.ts';
 import { DelayTimers } from './delay-timers.ts';
 import { LANE, type Lane } from './lanes.ts';
+import { MessageLane, type Origin } from './message-lane.ts';
 import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';
 import { type Receiver, ThreadGauge } from './thread-gauge.ts';
 
@@ -43,7 +44,7 @@ export class WorkLine {
   /** Whether the present message has waited in the line. Only then can its ask meet an obstacle. */
   hasWaited = false;
   readonly #clock: Clock;
-  readonly #messages = new Fifo<Task>();
+  readonly #messages = new MessageLane<Task>();
   readonly #lanes = [this.#messages, new Fifo<Task>(), new Fifo<Task>(), new Fifo<Task>()] as const;
   /** The task that runs, or null outside the tasks that have waited. */
   #current: Task | null = null;
@@ -116,26 +117,31 @@ export class WorkLine {
   }
 
   /** Lets work wait in a lane. What `run` throws is an uncaught exception, as in a timer. */
-  add(lane: Lane, run: () => void, bytes = 0): void {
-    const at = this.#clock.now();
-    this.bytes += bytes;
-    this.#lanes[lane].push({ run, bytes, at, busyMs: this.gauge.busyMs });
-    this.#added(lane, at);
+  add(lane: Lane, run: () => void): void {
+    this.#lanes[lane].push(this.#task(lane, run));
   }
 
-  /** Lets messages that were held elsewhere wait before the others, which have arrived later. */
-  addFirst(runs: readonly (() => void)[]): void {
-    const at = this.#clock.now();
-    this.#messages.prepend(runs.map((run) => ({ run, bytes: 0, at, busyMs: this.gauge.busyMs })));
-    this.#added(LANE.messages, at);
+  /** As `add`, for a message or a delay. */
+  addMessage(run: () => void, origin: Origin, bytes = 0): void {
+    this.#messages.push(this.#task(LANE.messages, run, bytes), origin);
   }
 
-  #added(lane: Lane, at: number): void {
+  /** Lets a message that was held elsewhere wait before the others, which have arrived later. */
+  addHeld(run: () => void): void {
+    this.#messages.pushFirst(this.#task(LANE.messages, run));
+  }
+
+  /** Also plans the slice in which the task runs. */
+  #task(lane: Lane, run: () => void, bytes = 0): Task {
+    const at = this.#clock.now();
     this.#uncheckedCount = 0;
+    this.bytes += bytes;
     this.hasMessages ||= lane === LANE.messages;
-    if (this.#isSlicing) return;
-    this.gauge.idled(at - this.#workedAt);
-    this.#pause(at);
+    if (!this.#isSlicing) {
+      this.gauge.idled(at - this.#workedAt);
+      this.#pause(at);
+    }
+    return { run, bytes, at, busyMs: this.gauge.busyMs };
   }
 
   /** Whether work that can be divided should let its rest wait. */
@@ -150,13 +156,13 @@ export class WorkLine {
 
   // ---- the order of messages --------------------------------------------------------------------
 
-  /** Calls `run` after the messages that have been read so far, or at once if none waits. */
-  afterMessages(run: () => void): void {
-    if (this.hasMessages) this.add(LANE.messages, run);
+  /** Calls `run` after the waiting messages, or only after those of a sender or for a subject. */
+  afterMessages(run: () => void, origin: Origin = {}): void {
+    if (this.hasMessages) this.addMessage(run, origin);
     else run();
   }
 
-  /** Runs the oldest messages now, without a pause, for as long as `isDue` holds. */
+  /** Runs waiting messages now, without a pause, for as long as `isDue` holds. */
   runMessagesWhile(isDue: () => boolean): void {
     while (this.hasMessages && isDue()) {
       this.#now = this.#clock.now();
@@ -238,7 +244,7 @@ export class WorkLine {
     return timeoutMs === null ? wantedMs : Math.min(wantedMs, sliceLeftMs({ timeoutMs }) / 2);
   }
 
-  #runNext(lane: Fifo<Task>): void {
+  #runNext(lane: Fifo<Task> | MessageLane<Task>): void {
     const task = lane.shift();
     if (task === undefined) return;
     // A task may stop its node, which runs the remaining messages from within that task.
@@ -253,6 +259,7 @@ export class WorkLine {
       this.#current = outer;
       this.hasWaited = outer !== null;
       this.#count(since);
+      if (lane === this.#messages) this.#messages.charge(this.#now - since);
     }
   }
 

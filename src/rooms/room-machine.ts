@@ -103,6 +103,7 @@ export class RoomMachine implements Guard, ActorHost {
     this.movable = new MovableMachine(guardedMachine(machine, this), {
       clock: carrier.clock,
       line: carrier.line,
+      subject: key,
       codec: carrier.codec,
       warn: (code, problem) => carrier.warn(key, code, problem),
       // Throw if the saved state cannot be restored, because the room must not restart from its

@@ -15,12 +15,6 @@ export class Fifo<T> {
     this.#items.push(item);
   }
 
-  /** Puts items before all others, in their order. It takes linear time. */
-  prepend(items: readonly T[]): void {
-    this.#items = [...items, ...this.#items.slice(this.#head)];
-    this.#head = 0;
-  }
-
   shift(): T | undefined {
     const item = this.#items[this.#head];
     if (item === undefined) return undefined;

@@ -5,7 +5,13 @@ import { createMachine } from 'xstate';
 import { Writer } from '../../src/codec/writer.ts';
 import { reply } from '../../src/machine.ts';
 import { DATA, writeAsk } from '../../src/wire/data.ts';
-import { type BlockingCluster, blockingCluster, outcomeOf, range } from './blocking.ts';
+import {
+  type BlockingCluster,
+  blockingCluster,
+  outcomeOf,
+  type Receiver,
+  range,
+} from './blocking.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
@@ -161,7 +167,7 @@ test('an ask that has waited, and reuses the id of a pending one, closes the lin
   expect(downs).toContain('n2');
 });
 
-describe('nothing overtakes a message that has been read:', () => {
+describe('messages keep their place:', () => {
   const paid = { target: 'new', actions: reply(() => 'paid') };
   const order = createMachine({
     initial: 'new',
@@ -250,4 +256,98 @@ describe('nothing overtakes a message that has been read:', () => {
     expect(ids()).toEqual(range(100));
     expect(sim.node('n2').cluster.getConnectedNodes()).toHaveLength(returns ? 1 : 0);
   });
+});
+
+describe('beside a burst of 20 s from one node,', () => {
+  async function noisy() {
+    const site = await blockingCluster({ nodes: 3 });
+    const slow = await site.actor();
+    const burst = async () => {
+      for (const id of range(400)) slow.send({ type: 'act', id });
+      await site.sim.advance(500);
+    };
+    return { ...site, slow, burst };
+  }
+  const auction = createMachine({
+    initial: 'new',
+    states: {
+      new: { on: { open: { target: 'open', actions: reply(() => 'open') } } },
+      open: { after: { 2000: 'closed' }, on: { bid: { actions: reply(() => 'accepted') } } },
+      closed: { on: { bid: { actions: reply(() => 'closed') } } },
+    },
+  });
+
+  test('another node gets half of the thread, however quick its messages are', async () => {
+    const { actor, worker, cluster, burst, atRate } = await noisy();
+    await actor(worker('n2'), 'quick');
+    const quick = cluster('n3').actors.whereis('quick') as Receiver;
+    await burst();
+    const ask = (id: number) =>
+      outcomeOf(quick.ask({ type: 'work', id, ms: 2 }, { timeoutMs: 1_500 }));
+    expect(new Set(await atRate(200, 10_000, ask))).toEqual(new Set(['done']));
+  });
+
+  test('the delays of other actors, rooms and entities fire within 2 s', async () => {
+    const { actor, room, entities, sim, work, runs, burst } = await noisy();
+    const timed = (id: string) =>
+      createMachine({
+        initial: 'new',
+        states: {
+          new: { on: { open: { target: 'open', actions: reply(() => 'open') } } },
+          open: { after: { 5000: { actions: () => void work('n2', id, 0) } } },
+        },
+      });
+    const refs = [
+      await actor(timed('actor'), 'timed'),
+      await room(timed('room')),
+      ...(await entities(1, timed('entity'))),
+    ];
+    await sim.settle(Promise.all(refs.map((ref) => ref.ask({ type: 'open' }))));
+    await burst();
+    await sim.advance(6_500);
+    expect(
+      runs
+        .map(({ id }) => id)
+        .filter((id) => typeof id === 'string')
+        .sort(),
+    ).toEqual(['actor', 'entity', 'room']);
+  });
+
+  test("a late bid of another node loses, although the deadline waits for that node's punctual bid", async () => {
+    const { actor, cluster, sim, burst } = await noisy();
+    const ref = await actor(auction, 'auction');
+    await sim.settle(ref.ask({ type: 'open' }));
+    await burst();
+    const punctual = ref.ask({ type: 'bid' }, PATIENT);
+    await sim.advance(3_000);
+    const late = (cluster('n3').actors.whereis('auction') as Receiver).ask(
+      { type: 'bid' },
+      PATIENT,
+    );
+    expect(await sim.settle(Promise.all([punctual, late]))).toEqual(['accepted', 'closed']);
+  });
+
+  test('an ask to a third node fails as soon as that node has crashed', async () => {
+    const { cluster, sim, burst, ids } = await noisy();
+    cluster('n3').actors.behaviors.register('silent', () => new Promise(() => {}));
+    const silent = await sim.settle(
+      cluster('n2').actors.spawn('silent', { on: sim.node('n3').id }),
+    );
+    const asked = outcomeOf(silent.ask('x', PATIENT));
+    await burst();
+    sim.kill('n3');
+    expect(await sim.settle(asked)).toBe('node_down maybe');
+    expect(ids().length).toBeLessThan(100);
+    await sim.advance(20_000);
+  });
+});
+
+test('an ask that follows a post to its entity does not wait for 20 s of actions of other entities', async () => {
+  const { entities, sim } = await blockingCluster();
+  const [ref, ...others] = await entities(401);
+  for (const [id, other] of others.entries()) other.send({ type: 'act', id });
+  await sim.advance(1_000);
+  ref?.send({ type: 'act', id: 'first', ms: 0 });
+  await sim.advance(2_000);
+  expect(await sim.settle(outcomeOf((ref as Receiver).ask({ type: 'ping' })))).toBe('done');
 });

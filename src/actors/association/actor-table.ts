@@ -109,6 +109,8 @@ export interface LocalActor {
   mailboxLength?(): number;
   /** For an endpoint: whether the message may overtake those that wait for the thread. */
   precedenceOf?(message: unknown): Precedence;
+  /** For an endpoint: the room, entity or key to which the message goes. */
+  subjectOf?(message: unknown): string | undefined;
   /** For a receiver with a queue of its own: whether its senders should pause. */
   isBackedUp?(): boolean;
   /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */

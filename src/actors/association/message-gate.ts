@@ -3,15 +3,15 @@
  * else lets it wait in the work line.
  *
  * Only a message that may run the application's code has to fit into a time slice. The others wait
- * only behind earlier messages, so that nothing overtakes a message that has been read. The
- * exceptions are in `precedence.ts`.
+ * only behind earlier messages, so that the peer's messages keep their order. The exceptions are in
+ * `precedence.ts`.
  */
 import { lengthOf } from '../../codec/bytes.ts';
 import { MalformedError } from '../../codec/malformed.ts';
 import type { Reader } from '../../codec/reader.ts';
 import { LINE } from '../../limits/line.ts';
 import type { Limits } from '../../limits.ts';
-import { LANE } from '../../load/lanes.ts';
+import type { Subject } from '../../load/message-lane.ts';
 import type { TimedCall } from '../../load/overload.ts';
 import { NODE_OVERLOADED } from '../../load/refusals.ts';
 import type { WorkLine } from '../../load/work-line.ts';
@@ -85,11 +85,12 @@ export class MessageGate implements DataSink {
     if (mayStart) return this.#to.sent(target, payload, bytes);
     // A stopping peer waits for its marker, and has no time for this node's backlog.
     if (name === 'queue.mark') return this.#overtake(1, this.#to.sent, target, payload, bytes);
+    const actor = this.#host.table.get(target);
     const precedence =
-      target === SYSTEM_ACTOR
-        ? systemPrecedence(payload)
-        : this.#host.table.get(target)?.precedenceOf?.(payload);
-    this.#pass(precedence, 1, this.#to.sent, target, payload, bytes);
+      target === SYSTEM_ACTOR ? systemPrecedence(payload) : actor?.precedenceOf?.(payload);
+    if (precedence) return this.#pass(precedence, 1, this.#to.sent, target, payload, bytes);
+    const subject = actor?.subjectOf ? actor.subjectOf(payload) : target;
+    this.#waitFor(subject, this.#to.sent, target, payload, bytes);
   }
 
   asked(target: number, ask: number, timeoutMs: number, payload: unknown, bytes: number): void {
@@ -126,7 +127,7 @@ export class MessageGate implements DataSink {
       return this.#wait(this.#to.countReceived, 1);
     }
     this.#asks.push({ readAt: now, timeoutMs });
-    this.#wait(() => {
+    this.#waitFor(target, () => {
       this.#asks.shift();
       this.#to.asked(target, ask, timeoutMs, payload, bytes, true);
     });
@@ -190,8 +191,16 @@ export class MessageGate implements DataSink {
     this.#wait(this.#to.countReceived, count);
   }
 
-  /** Takes a method and its arguments, because a closure would slow down the other messages too. */
   #wait<TArgs extends unknown[]>(method: (...args: TArgs) => void, ...args: TArgs): void {
+    this.#waitFor(undefined, method, ...args);
+  }
+
+  /** Takes a method and its arguments, because a closure would slow down the other messages too. */
+  #waitFor<TArgs extends unknown[]>(
+    subject: Subject | undefined,
+    method: (...args: TArgs) => void,
+    ...args: TArgs
+  ): void {
     const [to, host, line] = [this.#to, this.#host, this.#line];
     const run = () => {
       host.waitingMessages -= 1;
@@ -206,8 +215,8 @@ export class MessageGate implements DataSink {
     const bytes = this.#uncountedBytes - this.#reader.unreadBytes();
     this.#uncountedBytes -= bytes;
     host.waitingMessages += 1;
-    line.add(LANE.messages, run, bytes + LINE.messageBytes);
-    // A full line drops nothing. Its oldest messages run now, so that TCP holds further ones back.
+    line.addMessage(run, { sender: to, subject }, bytes + LINE.messageBytes);
+    // A full line drops nothing. Some messages run now, so that TCP holds further ones back.
     const maxBytes = LINE.queuesPerLine * host.limits.maxDataQueueBytes;
     line.runMessagesWhile(() => line.bytes > maxBytes);
   }

@@ -51,6 +51,7 @@ export interface EndpointHandler {
   readonly isJoining?: boolean;
   received(message: unknown, from: Association): void;
   precedenceOf?(message: unknown): Precedence;
+  subjectOf?(message: unknown): string | undefined;
   /** Whether the senders of one-way messages should pause. */
   isBackedUp?(): boolean;
   /** An endpoint of any node has a new notice. */
@@ -336,6 +337,7 @@ function actorOf(handler: EndpointHandler): LocalActor {
     isChild: true,
     receive: (message, from: Association) => handler.received(message, from),
     precedenceOf: (message) => handler.precedenceOf?.(message),
+    subjectOf: (message) => handler.subjectOf?.(message),
     isBackedUp: () => handler.isBackedUp?.() === true,
     receiveAsk: (_, replyTo) => replyTo.fail('failed', 'no'),
     snapshot: () => null,

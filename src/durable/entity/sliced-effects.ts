@@ -56,6 +56,28 @@ export function runEffects(
   });
 }
 
+/** Calls `run` in its turn in the lane, or earlier if `parts.hurry` is called meanwhile. */
+export function waitForThread(
+  parts: EntityParts,
+  line: WorkLine,
+  lane: Lane,
+  run: () => void,
+): void {
+  if (lane === LANE.asks) return line.add(lane, run);
+  let isWaiting = true;
+  const runOnce = () => {
+    if (!isWaiting) return;
+    isWaiting = false;
+    parts.hurry = undefined;
+    run();
+  };
+  parts.hurry = () => {
+    parts.hurry = undefined;
+    line.add(LANE.asks, runOnce);
+  };
+  line.add(lane, runOnce);
+}
+
 async function runRest(
   parts: EntityParts,
   line: WorkLine,
@@ -74,18 +96,11 @@ async function runRest(
   while (execution.hasEffectsToRun) {
     // What a stop waits for must not queue behind steps, which can move to another node.
     const holdsStop = lineBacklog?.isOpen && lineBacklog.halfDone.has(execution);
-    const hasRun = await new Promise<boolean>((resolve) => {
-      let isWaiting = true;
-      const run = () => {
-        if (!isWaiting) return;
-        isWaiting = false;
-        parts.hurryEffects = undefined;
-        resolve(Promise.try(runIfOwner));
-      };
-      // The calls to a moving shard wait for its entities, so those must not queue behind others.
-      parts.hurryEffects = () => line.add(LANE.asks, run);
-      line.add(holdsStop || parts.isLeaving() ? LANE.asks : lane, run);
-    });
+    // The calls to a moving shard wait for its entities, so those must not queue behind others.
+    const own = holdsStop || parts.isLeaving() ? LANE.asks : lane;
+    const hasRun = await new Promise<boolean>((resolve) =>
+      waitForThread(parts, line, own, () => resolve(Promise.try(runIfOwner))),
+    );
     if (hasRun || !execution.hasEffectsToRun) continue;
     await parts.record.confirm();
     confirmedAt = momentOf(parts.host.clock);

@@ -6,7 +6,8 @@ import type { Rate } from '../machine/limit.ts';
 export interface KeySettings {
   /**
    * How many calls of one key run at once, from 1 to 100. Above 1, items start in order, but may
-   * end in any order. Fewer run at once if together they exceed 1 MiB. Default: 1.
+   * end in any order. Fewer run at once if together they exceed 1 MiB. If several of them fail
+   * together, only one counts its attempt, so the others may get more than `retries`. Default: 1.
    */
   readonly perKey?: number | undefined;
   /**

@@ -1,0 +1,132 @@
+/**
+ * The order in which the waiting messages and delays run. Their senders take turns of equal time, so
+ * that the burst of one node delays neither the other nodes nor the delays of other machines.
+ *
+ * - The messages of one sender keep their order.
+ * - A delay and the messages for its machine keep their order. Otherwise a deadline could beat a
+ *   punctual payment, or a late payment its deadline.
+ * - A task without a sender or a subject waits for all that were added before it.
+ *
+ * The oldest task never has to wait for another one, so some task can always run.
+ */
+import { LINE } from '../limits/line.ts';
+import { Fifo } from '../support/fifo.ts';
+
+/** Identifies a machine: an actor by its number, and a room or an entity by its key. */
+export type Subject = string | number;
+
+export interface Origin {
+  /** The node that has sent a message. A delay has none. */
+  readonly sender?: object | undefined;
+  readonly subject?: Subject | undefined;
+}
+
+interface Entry<T> extends Origin {
+  readonly task: T;
+  readonly serial: number;
+}
+
+interface Sender<T> {
+  readonly key: unknown;
+  readonly entries: Fifo<Entry<T>>;
+  /** What is left of its turn. A long task makes it negative, so that further turns are skipped. */
+  creditMs: number;
+}
+
+/** What waits for one machine. Its delays join the turns only when nothing older is left. */
+interface Machine<T> {
+  readonly entries: Set<Entry<T>>;
+  readonly delays: Fifo<Entry<T>>;
+}
+
+const DELAYS = 'delays';
+const LAST = 'tasks that wait for all others';
+
+export class MessageLane<T> {
+  length = 0;
+  readonly #first = new Fifo<T>();
+  readonly #senders = new Map<unknown, Sender<T>>();
+  /** The senders that have entries. The first one has the turn. */
+  readonly #turns = new Fifo<Sender<T>>();
+  readonly #machines = new Map<Subject, Machine<T>>();
+  #running: Sender<T> | undefined;
+  #serial = 0;
+
+  push(task: T, { sender, subject }: Origin = {}): void {
+    this.length += 1;
+    this.#serial += 1;
+    const entry = { task, serial: this.#serial, sender, subject };
+    if (subject === undefined) return this.#enter(sender ?? LAST, entry);
+    const machine = this.#machines.getOrInsertComputed(subject, newMachine<T>);
+    machine.entries.add(entry);
+    if (sender) return this.#enter(sender, entry);
+    machine.delays.push(entry);
+    if (machine.entries.size === 1) this.#enter(DELAYS, entry);
+  }
+
+  /** Adds tasks that run before all of `push`. */
+  pushFirst(task: T): void {
+    this.length += 1;
+    this.#first.push(task);
+  }
+
+  shift(): T | undefined {
+    this.#running = undefined;
+    if (this.length === 0) return undefined;
+    this.length -= 1;
+    if (this.#first.length > 0) return this.#first.shift();
+    for (let sender = this.#turns.first; sender; sender = this.#turns.first) {
+      const entry = sender.entries.first;
+      if (entry && sender.creditMs > 0 && !this.#mustWait(entry)) return this.#take(sender, entry);
+      if (sender.creditMs <= 0) sender.creditMs += LINE.turnMs;
+      this.#turns.shift();
+      this.#turns.push(sender);
+    }
+    return undefined;
+  }
+
+  /** Charges the sender of the last task with the time that it has taken. */
+  charge(tookMs: number): void {
+    if (this.#running) this.#running.creditMs -= tookMs;
+  }
+
+  #enter(key: unknown, entry: Entry<T>): void {
+    const add = () => {
+      const sender = { key, entries: new Fifo<Entry<T>>(), creditMs: LINE.turnMs };
+      this.#turns.push(sender);
+      return sender;
+    };
+    this.#senders.getOrInsertComputed(key, add).entries.push(entry);
+  }
+
+  #mustWait({ sender, subject, serial }: Entry<T>): boolean {
+    const isOlder = (other?: Entry<T>) => other !== undefined && other.serial < serial;
+    if (subject !== undefined) return isOlder(this.#machines.get(subject)?.delays.first);
+    return !sender && this.#senders.values().some(({ entries }) => isOlder(entries.first));
+  }
+
+  #take(sender: Sender<T>, entry: Entry<T>): T {
+    this.#running = sender;
+    sender.entries.shift();
+    if (sender.entries.length === 0) {
+      this.#turns.shift();
+      this.#senders.delete(sender.key);
+    }
+    if (entry.subject !== undefined) this.#leaveMachine(entry.subject, entry);
+    return entry.task;
+  }
+
+  #leaveMachine(subject: Subject, entry: Entry<T>): void {
+    const { entries, delays } = this.#machines.get(subject) ?? newMachine<T>();
+    entries.delete(entry);
+    if (delays.first === entry) delays.shift();
+    if (entries.size === 0) return void this.#machines.delete(subject);
+    // Nothing overtakes the first delay, so it cannot have been the oldest entry before.
+    const delay = delays.first;
+    if (delay && entries.values().next().value === delay) this.#enter(DELAYS, delay);
+  }
+}
+
+function newMachine<T>(): Machine<T> {
+  return { entries: new Set(), delays: new Fifo() };
+}

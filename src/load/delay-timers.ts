@@ -3,8 +3,8 @@
  * line, and behind the messages for its machine that were read before.
  */
 import type { Clock, Timer } from '../ports.ts';
+import type { Origin, Subject } from './fair-lane.ts';
 import { LANE, type Lane } from './lanes.ts';
-import type { Origin, Subject } from './message-lane.ts';
 
 interface Line {
   admits(lane: Lane): boolean;

@@ -6,7 +6,7 @@
  * alternates between a pause, in which the event loop polls, and a slice that the lanes share
  * equally. These invariants hold:
  *
- * - The work of one lane starts in the order of its arrival, except as `message-lane.ts` says.
+ * - The work of one lane starts in the order of `fair-lane.ts`.
  * - The line never drops work, and a further slice is planned whenever work waits.
  * - Work that has waited runs without an async context.
  *
@@ -14,12 +14,11 @@
  */
 import { LINE } from '../limits/line.ts';
 import type { Clock } from '../ports.ts';
-import { Fifo } from '../support/fifo.ts';
 import { atEndOfPoll } from '../support/planned.ts';
 import { runWithoutContext } from '../system/no-context.ts';
 import { DelayTimers } from './delay-timers.ts';
+import { FairLane, type Origin } from './fair-lane.ts';
 import { LANE, type Lane } from './lanes.ts';
-import { MessageLane, type Origin } from './message-lane.ts';
 import { sliceLeftMs, sliceMs, type TimedCall } from './overload.ts';
 import { type Receiver, ThreadGauge } from './thread-gauge.ts';
 
@@ -44,8 +43,13 @@ export class WorkLine {
   /** Whether the present message has waited in the line. Only then can its ask meet an obstacle. */
   hasWaited = false;
   readonly #clock: Clock;
-  readonly #messages = new MessageLane<Task>();
-  readonly #lanes = [this.#messages, new Fifo<Task>(), new Fifo<Task>(), new Fifo<Task>()] as const;
+  readonly #messages = new FairLane<Task>();
+  readonly #lanes = [
+    this.#messages,
+    new FairLane<Task>(),
+    new FairLane<Task>(),
+    new FairLane<Task>(),
+  ] as const;
   /** The task that runs, or null outside the tasks that have waited. */
   #current: Task | null = null;
   /** The last reading of the clock. */
@@ -117,8 +121,8 @@ export class WorkLine {
   }
 
   /** Lets work wait in a lane. What `run` throws is an uncaught exception, as in a timer. */
-  add(lane: Lane, run: () => void): void {
-    this.#lanes[lane].push(this.#task(lane, run));
+  add(lane: Lane, run: () => void, sender?: Origin['sender']): void {
+    this.#lanes[lane].push(this.#task(lane, run), { sender });
   }
 
   /** As `add`, for a message or a delay. */
@@ -142,6 +146,11 @@ export class WorkLine {
       this.#pause(at);
     }
     return { run, bytes, at, busyMs: this.gauge.busyMs };
+  }
+
+  /** Whether the work of other senders waits. */
+  hasOthersThan(sender: Origin['sender']): boolean {
+    return this.#lanes.some((lane) => lane.hasOthersThan(sender));
   }
 
   /** Whether work that can be divided should let its rest wait. */
@@ -244,7 +253,7 @@ export class WorkLine {
     return timeoutMs === null ? wantedMs : Math.min(wantedMs, sliceLeftMs({ timeoutMs }) / 2);
   }
 
-  #runNext(lane: Fifo<Task> | MessageLane<Task>): void {
+  #runNext(lane: FairLane<Task>): void {
     const task = lane.shift();
     if (task === undefined) return;
     // A task may stop its node, which runs the remaining messages from within that task.
@@ -259,7 +268,7 @@ export class WorkLine {
       this.#current = outer;
       this.hasWaited = outer !== null;
       this.#count(since);
-      if (lane === this.#messages) this.#messages.charge(this.#now - since);
+      lane.charge(this.#now - since);
     }
   }
 

@@ -24,8 +24,8 @@ const MAX_SLOW_BATCHES = 3;
 export interface Observer {
   readonly clock: Clock;
   handleOf(kind: string): Handle | Promise<Handle>;
-  /** Gets each halt that is found. `error` is not redacted, and may quote secrets of `snapshot`. */
-  onHalt?(kind: string, key: string, error: string, snapshot: unknown): void;
+  /** Gets each halt that is found. The entity's own secrets are hidden in `error`. */
+  onHalt?(kind: string, key: string, error: string): void;
 }
 
 /** The fate of each entity now, by its key. Never rejects. */
@@ -47,6 +47,9 @@ export async function fatesOf(
     };
     const begun = observer.clock.now();
     await Promise.all(some.map(read));
+    const halted = some.filter((key) => fates.get(key) === 'haltedAgain');
+    // Without their causes, the outcomes are still right.
+    await reportHalts(observer, kind, halted).catch(() => {});
     const isSlow = observer.clock.now() - begun >= BRIEFLY.timeoutMs / 2;
     if (isSlow && some.some((key) => fates.get(key) === 'unknown')) slowBatches += 1;
   }
@@ -81,14 +84,21 @@ async function busyAmong({ handleOf }: Observer, kind: string, keys: readonly st
   return new Set(items.map(({ key }) => key));
 }
 
+/** Only a list has the error without the secrets of the step's input, which a snapshot lacks. */
+async function reportHalts({ handleOf, onHalt }: Observer, kind: string, keys: readonly string[]) {
+  if (!onHalt || keys.length === 0) return;
+  const filter = { status: 'halted' as const, limit: keys.length, internal: { keys } };
+  for (const item of await (await handleOf(kind)).list(filter, BRIEFLY)) {
+    const { redactedHalted } = fieldsOf(item);
+    if (typeof redactedHalted === 'string') onHalt(kind, item.key, redactedHalted);
+  }
+}
+
 async function fateOf(observer: Observer, kind: string, key: string): Promise<Fate> {
   const snapshot = await (await observer.handleOf(kind)).get(key).snapshot(BRIEFLY);
   if (snapshot === undefined) return 'deleted';
   const { halted, output, parent, value } = fieldsOf(snapshot);
-  if (typeof halted === 'string') {
-    observer.onHalt?.(kind, key, halted, snapshot);
-    return 'haltedAgain';
-  }
+  if (typeof halted === 'string') return 'haltedAgain';
   if (fieldsOf(output).outcome === 'cancelled') return 'cancelled';
   if (kind.endsWith(DEBOUNCED_SUFFIX)) {
     if (value === 'stale' || value === 'refused') return 'failedAgain';

@@ -3,7 +3,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { Writer } from '../../src/codec/writer.ts';
-import { reply } from '../../src/machine.ts';
+import { defineKind, entities as serve } from '../../src/durable/index.ts';
+import { reply, sequence } from '../../src/machine.ts';
 import { DATA, writeAsk } from '../../src/wire/data.ts';
 import {
   type BlockingCluster,
@@ -196,8 +197,9 @@ describe('messages keep their place:', () => {
   );
 
   test('a punctual payment wins although its entity waits for 4 s of other entities', async () => {
-    const { entities, sim } = await blockingCluster();
-    const [others, [ref]] = [await entities(80), await entities(1, order, 'orders')];
+    const { entities, sim, worker } = await blockingCluster();
+    const { work } = worker('n2').config.on as { work: object };
+    const [ref, ...others] = await entities(81, createMachine({ ...order.config, on: { work } }));
     await sim.settle(ref?.ask({ type: 'open' }));
     for (const [id, other] of others.entries()) void other.ask({ type: 'work', id }, PATIENT);
     await sim.advance(400);
@@ -350,4 +352,19 @@ test('an ask that follows a post to its entity does not wait for 20 s of actions
   ref?.send({ type: 'act', id: 'first', ms: 0 });
   await sim.advance(2_000);
   expect(await sim.settle(outcomeOf((ref as Receiver).ask({ type: 'ping' })))).toBe('done');
+});
+
+test('empty jobs that are added without waiting keep pace beside a kind with 60 s of slow actions', async () => {
+  const { entities, cluster, sim, atRate } = await blockingCluster();
+  const noisy = await entities(200);
+  const finished: unknown[] = [];
+  const machine = sequence<object>()
+    .step('count', ({ key }) => finished.push(key))
+    .done();
+  const jobs = serve(cluster('n2'), defineKind({ name: 'jobs', machine }));
+  await sim.advance(5_000);
+  for (const id of range(1_200)) noisy[id % 200]?.send({ type: 'act', id });
+  await atRate(5, 40_000, (id) => jobs.create(`j${id}`, {}, { wait: false }));
+  expect(finished.length).toBeGreaterThan(170);
+  await sim.advance(30_000);
 });

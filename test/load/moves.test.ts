@@ -52,14 +52,17 @@ async function game() {
     const asks = refs.map((ref) => outcomeOf((ref as Receiver).ask({ type: 'add' }, PATIENT)));
     return sim.settle(Promise.all(asks));
   };
-  /** Gives the node 50 ms of work for each message. */
+  /** Gives the node 50 ms of work for each message. The other worker's moves share their link. */
   const flood = async (node: string, count: number) => {
     const topic = `flood-${node}`;
     cluster(node)
       .topic(topic)
       .messages$.subscribe(() => work(node, 'flood'));
     await sim.advance(100);
-    for (const id of range(count)) cluster('n1').topic(topic).publish(id);
+    for (const id of range(count))
+      cluster(node === 'n2' ? 'n3' : 'n2')
+        .topic(topic)
+        .publish(id);
     await sim.advance(500);
   };
   const warnings = () =>
@@ -101,20 +104,44 @@ test('states of 1.2 MB move to a node with a backlog of 40 s', async () => {
   expect(await add(0)).toEqual([2, 2, 2, 2, 2, 2]);
 });
 
-test('rooms leave a node before its backlog has run, so that a kill after the grace period loses none', async () => {
-  const { cluster, sim, serve, tables, add, flood } = await game();
-  await serve('n3');
+test('a node with a backlog of 40 s gives its rooms to a new node before that one stops waiting', async () => {
+  const { serve, add, flood, warnings } = await game();
   await add();
   await flood('n2', 800);
-  void cluster('n2')
-    .stop()
-    .catch(() => {});
-  await sim.advance(10_000);
-  sim.kill('n2');
-  await sim.advance(20_000);
-  const counts = KEYS.map((key) => outcomeOf(tables.get(key).ask({ type: 'add' })));
-  expect(await sim.settle(Promise.all(counts))).toEqual(Array(20).fill('2'));
+  await serve('n3', 45_000);
+  expect(await add()).toEqual(Array(21).fill('2'));
+  expect(warnings()).toEqual([]);
 });
+
+test.each(['stops', 'meets a new node'])(
+  'a punctual bid that waits for 7 s on a node that %s beats its deadline',
+  async (change) => {
+    const { cluster, sim, actor } = await blockingCluster({ nodes: 3 });
+    const machine = createMachine({
+      initial: 'open',
+      states: {
+        open: {
+          after: { 4000: 'closed' },
+          on: { bid: { target: 'closed', actions: reply(() => 'accepted') } },
+        },
+        closed: { on: { bid: { actions: reply(() => 'too late') } } },
+      },
+    });
+    const serve = (node: string) => rooms(cluster(node), { name: 'auctions', machine });
+    const slow = await actor();
+    serve('n2');
+    if (change === 'stops') serve('n3');
+    await sim.advance(5_000);
+    const auctions = rooms<typeof machine>(cluster('n1'), { name: 'auctions' });
+    await sim.settle(Promise.all(KEYS.map((key) => auctions.create(key))));
+    for (const id of range(140)) slow.send({ type: 'act', id });
+    const bids = KEYS.map((key) => auctions.get(key).ask({ type: 'bid' }));
+    await sim.advance(700);
+    if (change === 'stops') void cluster('n2').stop();
+    else serve('n3');
+    expect(await sim.settle(Promise.all(bids))).toEqual(Array(20).fill('accepted'));
+  },
+);
 
 test('a deploy at three times the capacity keeps all rooms and the singleton, and blocks no node for long', async () => {
   const { cluster, sim, serve, tables, add, atRate, warnings, longestBlockMs } = await game();
@@ -147,34 +174,41 @@ test('the asks that have waited for their shard run in slices', async () => {
   expect(longestBlockMs('n3')).toBeLessThanOrEqual(550);
 });
 
-test('the notifies of a key keep their order if its shard moves during a backlog of 15 s', async () => {
-  const { cluster, sim, work, runs } = await blockingCluster({ nodes: 3 });
-  const note = message<{ id: number }, void>('note');
-  const serve = (name: string) => {
-    const handler = actorHandler(
-      () =>
-        ({ id }: { id: number }) =>
-          void work(name, id),
-      { cacheSize: 10 },
-    );
-    void new Node({ transport: meshTransport(cluster(name)), numShards: 16, handler }).run();
-  };
-  serve('n2');
-  const client = new Client({ transport: meshTransport(cluster('n1')), numShards: 16 });
-  await sim.advance(5_000);
-  const notify = (id: number) => client.key(`k${id % 10}`).notify(note, { id });
-  for (const id of range(10)) notify(id);
-  await sim.advance(1_000);
-  for (const id of range(290)) notify(10 + id);
-  await sim.advance(500);
-  serve('n3');
-  await sim.advance(3_000);
-  for (const id of range(20)) notify(300 + id);
-  await sim.advance(40_000);
-  expect(runs.some(({ node }) => node === 'n3')).toBe(true);
-  const byKey = runs.map(({ id }) => Number(id)).toSorted((a, b) => (a % 10) - (b % 10));
-  expect(byKey).toEqual(range(320).toSorted((a, b) => (a % 10) - (b % 10)));
-});
+test.each([
+  ['continues', 20],
+  ['has stopped', 0],
+])(
+  'a node joins during a backlog of notifies whose sender %s, and all run in order',
+  async (_, later) => {
+    const { cluster, sim, work, runs } = await blockingCluster({ nodes: 3 });
+    const note = message<{ id: number }, void>('note');
+    const serve = (name: string) => {
+      const handler = actorHandler(
+        () =>
+          ({ id }: { id: number }) =>
+            void work(name, id),
+        { cacheSize: 10 },
+      );
+      void new Node({ transport: meshTransport(cluster(name)), numShards: 16, handler }).run();
+    };
+    serve('n2');
+    const client = new Client({ transport: meshTransport(cluster('n1')), numShards: 16 });
+    await sim.advance(5_000);
+    const notify = (id: number) => client.key(`k${id % 10}`).notify(note, { id });
+    for (const id of range(10)) notify(id);
+    await sim.advance(1_000);
+    for (const id of range(290)) notify(10 + id);
+    await sim.advance(500);
+    if (later === 0) await sim.settle(cluster('n1').stop());
+    serve('n3');
+    await sim.advance(3_000);
+    for (const id of range(later)) notify(300 + id);
+    await sim.advance(40_000);
+    expect(runs.some(({ node }) => node === 'n3')).toBe(later > 0);
+    const byKey = runs.map(({ id }) => Number(id)).toSorted((a, b) => (a % 10) - (b % 10));
+    expect(byKey).toEqual(range(300 + later).toSorted((a, b) => (a % 10) - (b % 10)));
+  },
+);
 
 test('links that are replaced during a backlog report no overtaking message as lost', async () => {
   const secrets = [

@@ -11,7 +11,7 @@ import { MalformedError } from '../../codec/malformed.ts';
 import type { Reader } from '../../codec/reader.ts';
 import { LINE } from '../../limits/line.ts';
 import type { Limits } from '../../limits.ts';
-import type { Subject } from '../../load/message-lane.ts';
+import type { Subject } from '../../load/fair-lane.ts';
 import type { TimedCall } from '../../load/overload.ts';
 import { NODE_OVERLOADED } from '../../load/refusals.ts';
 import type { WorkLine } from '../../load/work-line.ts';

@@ -24,6 +24,9 @@ const OF_SYSTEM = new Map<unknown, Precedence>(
     'entries.anew': 'ahead',
     'entries.end': 'ahead',
     'entries.all': 'ahead',
+    // A guest gets the names and endpoints of all nodes in these.
+    about: 'ahead',
+    nodes: 'behind',
     'singleton.vote': 'ahead',
     'rooms.chart': 'ahead',
     'node.new': 'ahead',

@@ -46,7 +46,7 @@ export async function outcomesOf(
   const halts = new FailureTally();
   const observer: Observer = {
     ...observerOf(call),
-    onHalt: (kind, key, error, snapshot) => halts.add(kind, key, hide.about(snapshot).text(error)),
+    onHalt: (kind, key, error) => halts.add(kind, key, hide.text(error)),
   };
   const all = await Promise.all(
     [...keys].map(([kind, some]) => settledFatesOf(observer, kind, some)),

@@ -11,8 +11,6 @@ import { FailureTally } from '../../operations/failure-tally.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import { statusCheck } from '../../operations/selection.ts';
 import { SupersededJobs } from '../../operations/stale-keys.ts';
-import { secretsOfActor } from '../../redaction/quoted-secrets.ts';
-import { withoutQuoted } from '../../redaction/redaction.ts';
 import type { Batch, BatchResult, Fates } from '../protocol/actions.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { Row } from '../protocol/views.ts';
@@ -97,12 +95,10 @@ async function actOnBatch(
 /** Changes nothing. It is a POST only because the keys may not fit into a URL. */
 export async function fates(call: Call, body: unknown): Promise<Fates> {
   const { keys: wanted } = v.parse(v.object({ keys: Keys }), body);
-  const { hide, isSecret } = call.world;
   const halts = new FailureTally();
   const observer: Observer = {
     ...observerOf(call),
-    onHalt: (kind, key, error, snapshot) =>
-      halts.add(kind, key, hide(withoutQuoted(error, secretsOfActor(snapshot, isSecret)))),
+    onHalt: (kind, key, error) => halts.add(kind, key, call.world.hide(error)),
   };
   const found = await fatesOf(observer, (await kindIn(call)).kind, wanted);
   return { fates: wanted.map((key) => found.get(key) ?? 'unknown'), halts: halts.groups() };

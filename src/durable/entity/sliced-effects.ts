@@ -63,7 +63,8 @@ export function waitForThread(
   lane: Lane,
   run: () => void,
 ): void {
-  if (lane === LANE.asks) return line.add(lane, run);
+  const kind = parts.assignment.kind.name;
+  if (lane === LANE.asks) return line.add(lane, run, kind);
   let isWaiting = true;
   const runOnce = () => {
     if (!isWaiting) return;
@@ -73,9 +74,9 @@ export function waitForThread(
   };
   parts.hurry = () => {
     parts.hurry = undefined;
-    line.add(LANE.asks, runOnce);
+    line.add(LANE.asks, runOnce, kind);
   };
-  line.add(lane, runOnce);
+  line.add(lane, runOnce, kind);
 }
 
 async function runRest(

@@ -211,11 +211,16 @@ class Listing {
 
   /**
    * Returns an item for each of the given keys whose entity matches the filter. The items omit the
-   * entities' states, which might not fit into a message.
+   * entities' states, which might not fit into a message, but have the redacted error of a halt.
    */
   async matching(keys: readonly string[]): Promise<ListedItem[]> {
     const records = await this.#loadAll(keys);
-    return records.filter((record) => this.#takes(record)).map(bareItemOf);
+    return records
+      .filter((record) => this.#takes(record))
+      .map((record) => {
+        const { halted } = record.columns;
+        return { ...bareItemOf(record), ...(halted !== null && { redactedHalted: halted }) };
+      });
   }
 
   async #loadAll(keys: readonly string[]): Promise<readonly Loaded[]> {

@@ -1,5 +1,6 @@
 /** `retry`, `repair` and `resolve` say what has become of the entities that they have resumed. */
 import { expect, test } from 'vitest';
+import { createMachine, fromPromise } from 'xstate';
 import { run } from '../../../src/cli/run.ts';
 import type { Plan } from '../../../src/console/protocol/actions.ts';
 import { debounced, defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
@@ -215,4 +216,31 @@ test('after Ctrl-C, a bulk `retry` reports what it has done and what is left', a
     stderr: expect.stringContaining('it was interrupted before it reached 68 entities'),
   });
   expect(await parcels.count({ status: 'halted' })).toBe(68);
+});
+
+test("the cause of a halt hides a secret that only the invocation's input contains", async () => {
+  const { cluster, cli } = await startNode();
+  const src = fromPromise(({ input }: { input: { password: string } }) =>
+    Promise.reject(new Error(`refused ${input.password}`)),
+  );
+  const machine = createMachine({
+    initial: 'idle',
+    states: {
+      idle: { on: { login: 'checking' } },
+      checking: {
+        invoke: { id: 'check', src, input: ({ event }) => ({ password: event.password }) },
+      },
+    },
+  });
+  const logins = entities(cluster, defineKind({ name: 'logins', machine, handOverMs: 1 }));
+  await (await logins.create('k')).ask({ type: 'login', password: 'hunter2-very-secret' });
+  await expect.poll(() => logins.count({ status: 'halted' })).toBe(1);
+  const body = { keys: ['k'] };
+  const outputs = [
+    await cli('retry', 'logins', '--halted'),
+    await cli('retry', 'logins/k'),
+    await consoleOf(cluster).api('fates', { machine: 'entity:logins' }, { body }),
+  ];
+  for (const output of outputs) expect(JSON.stringify(output)).toMatch(/refused \[/);
+  expect(JSON.stringify(outputs)).not.toContain('hunter2');
 });

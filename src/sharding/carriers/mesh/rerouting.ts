@@ -159,10 +159,7 @@ export class Rerouting {
       move.awaits === 'route'
         ? !isRetry && (route || !expectsOwner(shard))
         : move.awaits === 'release' && isBack;
-    // An overloaded former owner releases a shard long before it has returned all its requests.
-    const waitMs = { release: MOVES.holdMs, flush: MOVES.maxHoldMs, route: this.ownerWaitMs }[
-      move.awaits
-    ];
+    const waitMs = move.awaits === 'release' ? MOVES.holdMs : this.ownerWaitMs;
     const deadline = since + (isRetry ? RETRY_MS : waitMs);
     if (!isReady && clock.now() < deadline) return deadline;
     if (isRetry) route.retries += 1;

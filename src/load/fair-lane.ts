@@ -1,8 +1,8 @@
 /**
- * The order in which the waiting messages and delays run. Their senders take turns of equal time, so
- * that the burst of one node delays neither the other nodes nor the delays of other machines.
+ * The order of the work in one lane of the line. Its senders take turns of equal time, so that the
+ * burst of one does not starve the others. All delays together count as one sender.
  *
- * - The messages of one sender keep their order.
+ * - The tasks of one sender keep their order.
  * - A delay and the messages for its machine keep their order. Otherwise a deadline could beat a
  *   punctual payment, or a late payment its deadline.
  * - A task without a sender or a subject waits for all that were added before it.
@@ -16,8 +16,8 @@ import { Fifo } from '../support/fifo.ts';
 export type Subject = string | number;
 
 export interface Origin {
-  /** The node that has sent a message. A delay has none. */
-  readonly sender?: object | undefined;
+  /** The node of a message, the name of a kind, or a server. A delay has none. */
+  readonly sender?: object | string | undefined;
   readonly subject?: Subject | undefined;
 }
 
@@ -39,10 +39,10 @@ interface Machine<T> {
   readonly delays: Fifo<Entry<T>>;
 }
 
-const DELAYS = 'delays';
-const LAST = 'tasks that wait for all others';
+const DELAYS = Symbol('delays');
+const LAST = Symbol('tasks that wait for all others');
 
-export class MessageLane<T> {
+export class FairLane<T> {
   length = 0;
   readonly #first = new Fifo<T>();
   readonly #senders = new Map<unknown, Sender<T>>();
@@ -83,6 +83,10 @@ export class MessageLane<T> {
       this.#turns.push(sender);
     }
     return undefined;
+  }
+
+  hasOthersThan(sender: Origin['sender']): boolean {
+    return this.#senders.size > Number(this.#senders.has(sender));
   }
 
   /** Charges the sender of the last task with the time that it has taken. */

@@ -247,17 +247,16 @@ export class IncomingCall implements TimedCall, StreamedCall {
     if (this.#isOver) return false;
     this.#isOver = true;
     const problem = this.#replyTo.answer(reply);
-    if (problem instanceof OverloadedError) {
+    if (problem === undefined) {
+      if (!expected) this.#host.counts.succeeded(this.request.method);
+      this.#measured?.end(expected);
+    } else if (problem instanceof OverloadedError) {
       this.#host.counts.failed(
         this.request.method,
         "the reply did not fit in the node's send queue",
       );
       this.#measured?.end('overloaded');
-    } else if (problem !== undefined) this.#reportBug('not_serializable', problem);
-    else {
-      if (!expected) this.#host.counts.succeeded(this.request.method);
-      this.#measured?.end(expected);
-    }
+    } else this.#reportBug('not_serializable', problem);
     return problem === undefined;
   }
 

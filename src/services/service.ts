@@ -20,22 +20,12 @@ import { onAbort } from '../support/on-abort.ts';
 import { systemClock } from '../system/clock.ts';
 import { isExiting } from '../system/signals.ts';
 import { outerCallOf } from './call-argument.ts';
-import {
-  namedError,
-  noReplicaError,
-  noReplicaOnNodeError,
-  notRunningError,
-} from './call-errors.ts';
+import { noReplicaError, noReplicaOnNodeError, notRunningError } from './call-errors.ts';
 import { KeyedCall, KeyOrder } from './key-order.ts';
 import { checkServiceName, type ServiceMethod, type ServiceMethods } from './methods.ts';
-import {
-  hasLimitedWait,
-  readReply,
-  writeNodeRequest,
-  writeRequest,
-  writeWaitedRequest,
-} from './protocol.ts';
-import { type Attempt, ReplicaHealth } from './replica-health.ts';
+import { type OutgoingCall, sendCall } from './outgoing-call.ts';
+import { writeNodeRequest, writeRequest } from './protocol.ts';
+import { ReplicaHealth } from './replica-health.ts';
 import { ServiceStream, type StreamItem } from './service-stream.ts';
 import { StreamReader } from './stream-reader.ts';
 
@@ -175,7 +165,20 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
     }));
   }
 
-  async #ask(
+  #ask(
+    method: string,
+    input: unknown,
+    given: ServiceAskOptions,
+    reader?: StreamReader,
+  ): Promise<unknown> {
+    try {
+      return this.#send(method, input, given, reader);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #send(
     method: string,
     input: unknown,
     given: ServiceAskOptions,
@@ -192,14 +195,16 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       checkNodeId(node, 'node');
       request.value = writeNodeRequest(request.value);
     }
-    let timeoutMs = timeLimitMs(reader && givenMs === undefined ? SERVICES.itemTimeoutMs : givenMs);
+    const timeoutMs = timeLimitMs(
+      reader && givenMs === undefined ? SERVICES.itemTimeoutMs : givenMs,
+    );
     const run = this.#actors.openLife;
     if (!run) throw notRunningError(this.#actors.directory !== undefined);
     const { clock, counters } = run.ports;
     const { groups } = run.node.directory;
     const health = new ReplicaHealth(groups, clock, this.name, group);
     const route = node === undefined ? new GroupRoute(run, group, by, health) : undefined;
-    let replica = route
+    const replica = route
       ? route.choose()
       : callableIn(run.node, serviceGroup(this.name)).find(({ nodeId }) => nodeId === node);
     const isKnown = route ? replica !== undefined : groups.members(group).length > 0;
@@ -213,55 +218,29 @@ export class Service<TMethods extends ServiceMethods<TMethods> = Record<string, 
       throw error;
     }
     const calledAt = clock.now();
-    const deadline = calledAt + timeoutMs;
     if (reader) reader.timeoutMs = timeoutMs;
     const keyed =
       route && typeof by === 'object'
         ? new KeyedCall(KeyOrder.of(run.node, this.name), by.key, method, groups.members(group))
         : undefined;
-    for (;;) {
-      let asked: Ref = replica;
-      let attempt: Attempt | undefined;
-      try {
-        if (keyed?.mustWait(asked)) {
-          request.keep(run.node.limits.maxMessageBytes);
-          const choose = () => route?.choose() ?? asked;
-          asked = await keyed.wait(choose, deadline, usableSignal(outer ? given.signal : signal));
-          timeoutMs = Math.max(1, deadline - clock.now());
-        }
-        keyed?.sendTo(asked);
-        const begun = health.begin(asked, deadline - timeoutMs);
-        attempt = begun;
-        if (reader) reader.onSubscribed = () => health.answered(begun);
-        const limits = { timeoutMs, signal };
-        const answer = reader
-          ? reader.ask(run.node, asked, request, limits, measured?.trace)
-          : asked.askUnmeasured(request, limits, measured?.trace, outer?.replyTo);
-        const result = readReply(await answer);
-        request.release();
-        keyed?.end();
-        health.succeeded(attempt);
-        measured?.end();
-        return result;
-      } catch (error) {
-        const fault = reader?.hasLeft ? undefined : error;
-        if (attempt && reader?.hasLeft && reader.hasReceived) health.succeeded(attempt);
-        else if (attempt) health.failed(attempt, fault, !route || typeof by === 'object');
-        timeoutMs = deadline - clock.now();
-        replica = timeoutMs > 0 ? route?.chooseAfter(asked, error) : undefined;
-        if (replica) {
-          keyed?.refused();
-          if (hasLimitedWait(error))
-            request.value = writeWaitedRequest(request.value, clock.now() - calledAt);
-          continue;
-        }
-        request.release();
-        keyed?.end();
-        measured?.end(fault);
-        const form = { isStream: !!reader, namesNode: !route, isLeaving: run.node.drain.isClosed };
-        throw namedError(error, `${this.name}.${method}`, asked, form);
-      }
-    }
+    const call: OutgoingCall = {
+      run,
+      service: this.name,
+      method,
+      request,
+      health,
+      route,
+      keyed,
+      reader,
+      measured,
+      given,
+      outer: outer?.replyTo,
+      calledAt,
+      deadline: calledAt + timeoutMs,
+      timeoutMs,
+      signal,
+    };
+    return sendCall(call, replica);
   }
 
   /**

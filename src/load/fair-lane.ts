@@ -5,7 +5,8 @@
  * - The tasks of one sender keep their order.
  * - A delay and the messages for its machine keep their order. Otherwise a deadline could beat a
  *   punctual payment, or a late payment its deadline.
- * - A task without a sender or a subject waits for all that were added before it.
+ * - A delay also waits for the earlier messages that may be for any machine.
+ * - A task without a sender or a subject waits for the earlier tasks of all senders.
  *
  * The oldest task never has to wait for another one, so some task can always run.
  */
@@ -13,7 +14,10 @@ import { LINE } from '../limits/line.ts';
 import { Fifo } from '../support/fifo.ts';
 
 /** Identifies a machine: an actor by its number, and a room or an entity by its key. */
-export type Subject = string | number;
+export type Subject = string | number | typeof ANY_MACHINE;
+
+/** The subject of a reply or a topic's message, which any machine may be waiting for. */
+export const ANY_MACHINE = Symbol('any machine');
 
 export interface Origin {
   /** The node of a message, the name of a kind, or a server. A delay has none. */
@@ -24,6 +28,8 @@ export interface Origin {
 interface Entry<T> extends Origin {
   readonly task: T;
   readonly serial: number;
+  /** For a delay: how many of its two conditions do not hold yet. */
+  unmet: number;
 }
 
 interface Sender<T> {
@@ -33,7 +39,7 @@ interface Sender<T> {
   creditMs: number;
 }
 
-/** What waits for one machine. Its delays join the turns only when nothing older is left. */
+/** What waits for one machine. */
 interface Machine<T> {
   readonly entries: Set<Entry<T>>;
   readonly delays: Fifo<Entry<T>>;
@@ -44,24 +50,33 @@ const LAST = Symbol('tasks that wait for all others');
 
 export class FairLane<T> {
   length = 0;
+  /** Whether a delay has waited for the last task, whose promises must settle before it runs. */
+  needsPause = false;
   readonly #first = new Fifo<T>();
   readonly #senders = new Map<unknown, Sender<T>>();
   /** The senders that have entries. The first one has the turn. */
   readonly #turns = new Fifo<Sender<T>>();
   readonly #machines = new Map<Subject, Machine<T>>();
+  readonly #forAny = new Set<Entry<T>>();
+  /** The delays that are younger than one of `#forAny`. */
+  readonly #behindAny = new Fifo<Entry<T>>();
   #running: Sender<T> | undefined;
   #serial = 0;
 
   push(task: T, { sender, subject }: Origin = {}): void {
     this.length += 1;
     this.#serial += 1;
-    const entry = { task, serial: this.#serial, sender, subject };
-    if (subject === undefined) return this.#enter(sender ?? LAST, entry);
+    const entry: Entry<T> = { task, serial: this.#serial, sender, subject, unmet: 2 };
+    if (sender || subject === undefined) this.#enter(sender ?? LAST, entry);
+    if (subject === undefined) return;
+    if (subject === ANY_MACHINE) return void this.#forAny.add(entry);
     const machine = this.#machines.getOrInsertComputed(subject, newMachine<T>);
     machine.entries.add(entry);
-    if (sender) return this.#enter(sender, entry);
+    if (sender) return;
     machine.delays.push(entry);
-    if (machine.entries.size === 1) this.#enter(DELAYS, entry);
+    if (machine.entries.size === 1) this.#meet(entry);
+    if (this.#forAny.size === 0) this.#meet(entry);
+    else this.#behindAny.push(entry);
   }
 
   /** Adds tasks that run before all of `push`. */
@@ -72,6 +87,7 @@ export class FairLane<T> {
 
   shift(): T | undefined {
     this.#running = undefined;
+    this.needsPause = false;
     if (this.length === 0) return undefined;
     this.length -= 1;
     if (this.#first.length > 0) return this.#first.shift();
@@ -116,7 +132,8 @@ export class FairLane<T> {
       this.#turns.shift();
       this.#senders.delete(sender.key);
     }
-    if (entry.subject !== undefined) this.#leaveMachine(entry.subject, entry);
+    if (entry.subject === ANY_MACHINE) this.#leaveAny(entry);
+    else if (entry.subject !== undefined) this.#leaveMachine(entry.subject, entry);
     return entry.task;
   }
 
@@ -127,7 +144,24 @@ export class FairLane<T> {
     if (entries.size === 0) return void this.#machines.delete(subject);
     // Nothing overtakes the first delay, so it cannot have been the oldest entry before.
     const delay = delays.first;
-    if (delay && entries.values().next().value === delay) this.#enter(DELAYS, delay);
+    if (delay && entries.values().next().value === delay) this.#meet(delay);
+  }
+
+  #leaveAny(entry: Entry<T>): void {
+    this.#forAny.delete(entry);
+    const oldest = this.#forAny.values().next().value?.serial ?? Infinity;
+    const waiting = this.#behindAny;
+    for (let delay = waiting.first; delay && delay.serial < oldest; delay = waiting.first) {
+      waiting.shift();
+      this.needsPause = true;
+      this.#meet(delay);
+    }
+  }
+
+  /** A delay joins the turns only when it can run, because it would otherwise block older ones. */
+  #meet(delay: Entry<T>): void {
+    delay.unmet -= 1;
+    if (delay.unmet === 0) this.#enter(DELAYS, delay);
   }
 }
 

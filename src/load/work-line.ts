@@ -235,7 +235,10 @@ export class WorkLine {
         // store and a write to each link. A lane that overruns takes nothing away from them.
         const restMs = (endsAt - this.#now) / (lanes.length - index);
         this.#sliceEndsAt = this.#now + Math.max(restMs, lengthMs / lanes.length);
-        while (lane.length > 0 && this.#now < this.#sliceEndsAt) this.#runNext(lane);
+        while (lane.length > 0 && this.#now < this.#sliceEndsAt) {
+          this.#runNext(lane);
+          if (lane.needsPause) break;
+        }
       }
     } finally {
       // A slice that was used up is followed by a pause, even if no work waits any more.

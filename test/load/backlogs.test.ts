@@ -1,7 +1,8 @@
 /** Backlogs of handlers that take 50 ms each: they run in slices, in order, and none is lost. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { firstValueFrom } from 'rxjs';
 import { describe, expect, test } from 'vitest';
-import { createMachine } from 'xstate';
+import { createMachine, fromPromise } from 'xstate';
 import { Writer } from '../../src/codec/writer.ts';
 import { defineKind, entities as serve } from '../../src/durable/index.ts';
 import { reply, sequence } from '../../src/machine.ts';
@@ -233,6 +234,31 @@ describe('messages keep their place:', () => {
       for (const id of range(80)) cluster('n2').topic('rows').publish(id);
       expect(await sim.settle(ref?.ask({ type: 'ping' }, { timeoutMs: 2_000 }))).toBe('done');
       expect(runs).toHaveLength(80);
+    },
+  );
+
+  test.each(['a reply', "a topic's message"])(
+    '%s that a machine gets in time beats its deadline behind 4 s of messages',
+    async (input) => {
+      const { actor, cluster, sim } = await blockingCluster();
+      const slow = await actor();
+      const paid = Promise.withResolvers<void>();
+      cluster('n1').actors.behaviors.register('bank', () => paid.promise);
+      const bank = await sim.settle(cluster('n2').actors.spawn('bank', { on: sim.node('n1').id }));
+      const payments = cluster('n2').topic('payments').messages$;
+      const src = fromPromise(() =>
+        input === 'a reply' ? bank.ask('charge') : firstValueFrom(payments),
+      );
+      const end = (name: string) => ({ on: { get: { actions: reply(() => name) } } });
+      const paying = { invoke: { src, onDone: 'paid' }, after: { 3000: 'expired' } };
+      const states = { paying, paid: end('paid'), expired: end('expired') };
+      const ref = await actor(createMachine({ initial: 'paying', states }), 'order');
+      for (const id of range(80)) slow.send({ type: 'act', id });
+      await sim.advance(300);
+      if (input === 'a reply') paid.resolve();
+      else cluster('n1').topic('payments').publish('paid');
+      await sim.advance(6_000);
+      expect(await sim.settle(ref.ask({ type: 'get' }))).toBe('paid');
     },
   );
 

@@ -1,5 +1,6 @@
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
 import type { ActorException } from '../../inspect/reporter.ts';
+import { ANY_MACHINE, type Subject } from '../../load/fair-lane.ts';
 import type { ReplyTo, Sender } from './reply-to.ts';
 
 /**
@@ -60,6 +61,7 @@ function answererOf(replyTo: ReplyTo): LocalActor {
   const text = 'a replyTo only receives the answer to an ask, and cannot be asked itself';
   return {
     receive: (answer) => replyTo.send(answer),
+    subjectOf: () => ANY_MACHINE,
     receiveAsk: (_, asking) => asking.fail('failed', 'no', new TypeError(text)),
     snapshot: () => ({ state: undefined }),
     // Nothing to stop: the stand-in is removed when the ask is settled.
@@ -109,8 +111,8 @@ export interface LocalActor {
   mailboxLength?(): number;
   /** For an endpoint: whether the message may overtake those that wait for the thread. */
   precedenceOf?(message: unknown): Precedence;
-  /** For an endpoint: the room, entity or key to which the message goes. */
-  subjectOf?(message: unknown): string | undefined;
+  /** The machine whose delays must wait for the message, if it is not this actor. */
+  subjectOf?(message: unknown): Subject | undefined;
   /** For a receiver with a queue of its own: whether its senders should pause. */
   isBackedUp?(): boolean;
   /** Whether a call that a replica has read from `asks` by `time` waits for the method's slots. */

@@ -11,7 +11,7 @@ import { MalformedError } from '../../codec/malformed.ts';
 import type { Reader } from '../../codec/reader.ts';
 import { LINE } from '../../limits/line.ts';
 import type { Limits } from '../../limits.ts';
-import type { Subject } from '../../load/fair-lane.ts';
+import { ANY_MACHINE, type Subject } from '../../load/fair-lane.ts';
 import type { TimedCall } from '../../load/overload.ts';
 import { NODE_OVERLOADED } from '../../load/refusals.ts';
 import type { WorkLine } from '../../load/work-line.ts';
@@ -89,7 +89,8 @@ export class MessageGate implements DataSink {
     const precedence =
       target === SYSTEM_ACTOR ? systemPrecedence(payload) : actor?.precedenceOf?.(payload);
     if (precedence) return this.#pass(precedence, 1, this.#to.sent, target, payload, bytes);
-    const subject = actor?.subjectOf ? actor.subjectOf(payload) : target;
+    const isInput = name === 'topic' || name === 'stream.item' || name === 'observed';
+    const subject = isInput ? ANY_MACHINE : this.#subjectOf(target, payload);
     this.#waitFor(subject, this.#to.sent, target, payload, bytes);
   }
 
@@ -127,7 +128,7 @@ export class MessageGate implements DataSink {
       return this.#wait(this.#to.countReceived, 1);
     }
     this.#asks.push({ readAt: now, timeoutMs });
-    this.#waitFor(target, () => {
+    this.#waitFor(this.#subjectOf(target, payload), () => {
       this.#asks.shift();
       this.#to.asked(target, ask, timeoutMs, payload, bytes, true);
     });
@@ -135,12 +136,12 @@ export class MessageGate implements DataSink {
 
   replied(ask: number, payload: unknown): void {
     if (!this.#line.hasMessages) this.#to.replied(ask, payload);
-    else this.#pass(this.#to.pending.get(ask)?.precedence, 0, this.#to.replied, ask, payload);
+    else this.#passReply(this.#to.replied, ask, payload);
   }
 
   failed(ask: number, payload: unknown): void {
     if (!this.#line.hasMessages) this.#to.failed(ask, payload);
-    else this.#pass(this.#to.pending.get(ask)?.precedence, 0, this.#to.failed, ask, payload);
+    else this.#passReply(this.#to.failed, ask, payload);
   }
 
   cancelled(ask: number): void {
@@ -160,6 +161,19 @@ export class MessageGate implements DataSink {
 
   handled(): void {
     this.#host.keepAlive?.();
+  }
+
+  #subjectOf(target: number, payload: unknown): Subject | undefined {
+    const actor = this.#host.table.get(target);
+    if (actor?.subjectOf) return actor.subjectOf(payload);
+    // The delays of a child have the number of its root.
+    return actor?.isChild ? ANY_MACHINE : target;
+  }
+
+  #passReply(method: DataSink['replied'], ask: number, payload: unknown): void {
+    const { precedence, target = SYSTEM_ACTOR } = this.#to.pending.get(ask) ?? {};
+    if (target === SYSTEM_ACTOR) this.#pass(precedence, 0, method, ask, payload);
+    else this.#waitFor(ANY_MACHINE, method, ask, payload);
   }
 
   /** Handles a message while others wait. `count` is what it adds to the association's tally. */

@@ -9,6 +9,7 @@
  */
 
 import { kept } from '../../codec/byte-strings.ts';
+import type { Subject } from '../../load/fair-lane.ts';
 import type { Timer } from '../../ports.ts';
 import { doneWithin } from '../../support/timers.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
@@ -51,7 +52,7 @@ export interface EndpointHandler {
   readonly isJoining?: boolean;
   received(message: unknown, from: Association): void;
   precedenceOf?(message: unknown): Precedence;
-  subjectOf?(message: unknown): string | undefined;
+  subjectOf?(message: unknown): Subject | undefined;
   /** Whether the senders of one-way messages should pause. */
   isBackedUp?(): boolean;
   /** An endpoint of any node has a new notice. */

@@ -98,6 +98,8 @@ export class MovePeer implements Target {
   shards: ReadonlySet<number> | null = null;
   /** When its last state arrived. */
   lastStateAt = Number.NEGATIVE_INFINITY;
+  /** When it last kept shards because of a backlog. It is infinite while it does so. */
+  keptUntil = Number.NEGATIVE_INFINITY;
   /** When its link broke. Null once it has announced itself again. */
   absentSince: number | null = null;
   /** The states that it has not confirmed yet, by shard and key. */
@@ -129,8 +131,9 @@ export class MovePeer implements Target {
     this.#retry = pauseBefore(() => this.#flush(), host.clock, MOVES.pollMs);
   }
 
-  announced(shards: ReadonlySet<number>): void {
+  announced(shards: ReadonlySet<number>, isKeeping = false): void {
     const now = this.#host.clock.now();
+    this.keptUntil = isKeeping ? Infinity : Math.min(this.keptUntil, now);
     for (const shard of this.shards ?? []) {
       if (!shards.has(shard) && shard < SHARDING.maxShards) this.#releasedAt.set(shard, now);
     }

@@ -17,6 +17,8 @@ export interface Route {
   readonly endpoint: Endpoint;
   /** Whether the endpoint returns the requests that it has not started when the shard moves. */
   readonly doesReturn: boolean;
+  /** Whether the endpoint keeps shards from their next owners, and so comes first. */
+  isKeeping: boolean;
   /** Whether a request has taken this route over the present link. */
   isUsed: boolean;
   /** How often requests took this route again after its endpoint had returned them. */
@@ -62,7 +64,12 @@ export class Routes {
   }
 
   /** Replaces the shards of an endpoint. An announcement above the node's limit counts as empty. */
-  set(endpoint: Endpoint, announced: ReadonlySet<number>, doesReturn: boolean): void {
+  set(
+    endpoint: Endpoint,
+    announced: ReadonlySet<number>,
+    doesReturn: boolean,
+    isKeeping = false,
+  ): void {
     const { association, number } = endpoint;
     const endpoints = this.#shards.get(association) ?? new Map<number, ReadonlySet<number>>();
     const before = endpoints.get(number) ?? new Set();
@@ -71,14 +78,23 @@ export class Routes {
     const shards = routes > MAX_ROUTES_TO_NODE ? new Set<number>() : announced;
     for (const shard of before) if (!shards.has(shard)) this.#remove(shard, endpoint);
     for (const shard of shards)
-      if (!before.has(shard)) this.#add({ shard, endpoint, doesReturn, isUsed: false, retries: 0 });
+      if (before.has(shard)) this.#rank(shard, endpoint, isKeeping);
+      else this.#add({ shard, endpoint, doesReturn, isKeeping, isUsed: false, retries: 0 });
     if (shards.size > 0) this.#shards.set(association, endpoints.set(number, shards));
     else if (endpoints.delete(number) && endpoints.size === 0) this.#shards.delete(association);
   }
 
   #add(route: Route): void {
     const routes = [...(this.#byShard.get(route.shard) ?? []), route];
-    this.#replace(route.shard, routes.sort(byNodeAndNumber));
+    this.#replace(route.shard, routes.sort(byRank));
+  }
+
+  #rank(shard: number, endpoint: Endpoint, isKeeping: boolean): void {
+    const routes = this.#byShard.get(shard) ?? [];
+    const own = routes.find((route) => byNodeAndNumber(route, { endpoint }) === 0);
+    if (!own || own.isKeeping === isKeeping) return;
+    own.isKeeping = isKeeping;
+    this.#replace(shard, routes.toSorted(byRank));
   }
 
   #remove(shard: number, endpoint: Endpoint): void {
@@ -98,6 +114,10 @@ export class Routes {
 }
 
 /** Orders routes in the same way on every node. */
+function byRank(a: Route, b: Route): number {
+  return Number(b.isKeeping) - Number(a.isKeeping) || byNodeAndNumber(a, b);
+}
+
 function byNodeAndNumber(
   { endpoint: a }: Pick<Route, 'endpoint'>,
   { endpoint: b }: Pick<Route, 'endpoint'>,

@@ -3,7 +3,14 @@ import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback } from 'xstate';
 import { reply } from '../../src/machine.ts';
 import { rooms } from '../../src/rooms/index.ts';
-import { actorHandler, Client, meshTransport, message, Node } from '../../src/sharding/index.ts';
+import {
+  actorHandler,
+  Client,
+  keyHandler,
+  meshTransport,
+  message,
+  Node,
+} from '../../src/sharding/index.ts';
 import {
   type BlockingCluster,
   blockingCluster,
@@ -246,6 +253,45 @@ test.each([
     expect([...saved.values()]).toEqual(Array(10).fill(83));
     const byKey = (all: unknown[]) => all.map(Number).toSorted((a, b) => (a % 10) - (b % 10));
     expect(byKey(ids())).toEqual(byKey(range(830)));
+  },
+);
+
+test.each([
+  ['n2', 'n3'],
+  ['n3', 'n2'],
+])(
+  'while %s keeps its shards from %s, it answers their requests, and the next handlers wait for its `close`',
+  async (old, fresh) => {
+    const { cluster, sim, work, atRate } = await blockingCluster({ nodes: 4 });
+    const saved = new Map<string, number>();
+    const handlerOf = (key: string) => {
+      const counter = { count: saved.get(key) ?? 0 };
+      const handle = () => Uint8Array.of(++counter.count);
+      const close = async () => {
+        await new Promise<void>((resolve) => sim.clock.setTimeout(resolve, 500));
+        saved.set(key, counter.count);
+      };
+      return { handle, close };
+    };
+    const serve = (name: string) =>
+      void new Node({
+        transport: meshTransport(cluster(name)),
+        numShards: 16,
+        handler: keyHandler(handlerOf),
+      }).run();
+    serve(old);
+    const client = new Client({ transport: meshTransport(cluster('n1')), numShards: 16 });
+    cluster(old)
+      .topic('flood')
+      .messages$.subscribe(() => work(old, 'flood'));
+    await sim.advance(5_000);
+    await atRate(20, 20_000, (id) => {
+      if (id === 20) for (const each of range(300)) cluster('n4').topic('flood').publish(each);
+      if (id === 40) serve(fresh);
+      return client.requestKey(`k${id % 10}`, 'add', Uint8Array.of());
+    });
+    await sim.settle(Promise.all([cluster(old).stop(), cluster(fresh).stop()]));
+    expect([...saved.values()]).toEqual(Array(10).fill(40));
   },
 );
 

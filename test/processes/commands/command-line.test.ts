@@ -172,11 +172,12 @@ describe('the command line, with a cluster of three processes:', () => {
       expect(page.stdout).toMatch(/^{"address":"http:\/\/127\.0\.0\.1:\d+\/\?token=[\w-]{32}"}\n$/);
     });
 
-    test('`retry` prints nothing', async () => {
+    test('`retry` prints the outcome', async () => {
       await json('send', 'orders/o-20', 'ship');
       const halted = async () => (await json('ls', 'entities', '--halted')).stdout;
       await expect.poll(halted).toContain('"id":"orders/o-20"');
-      expect(await json('retry', 'orders/o-20')).toEqual(nothing);
+      const outcome = '{"entity":"orders/o-20","outcome":"wentOn"}\n';
+      expect(await json('retry', 'orders/o-20')).toEqual({ ...nothing, stdout: outcome });
       const { stdout } = await json('snapshot', 'orders/o-20');
       expect(JSON.parse(stdout)).toMatchObject({ status: 'done', value: 'sent' });
     });

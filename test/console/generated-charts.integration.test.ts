@@ -13,6 +13,7 @@ import { defineKind, type EntitiesOf, entities } from '../../src/durable/index.t
 import { chartOf } from '../../src/inventory/chart.ts';
 import { pathOfEntry } from '../../src/inventory/history.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
+import { sortRegions } from '../../src/xstate/region-order.ts';
 import { allOrFew } from '../support/cases.ts';
 import { consoleOf } from './client.ts';
 
@@ -30,14 +31,6 @@ const nodesOf = (node: AnyStateNode): AnyStateNode[] => [
 /** In the order of `Chart.edges`. */
 const transitionsOf = ({ root }: AnyStateMachine) =>
   nodesOf(root).flatMap((node) => [...node.transitions.values(), node.always ?? []].flat());
-
-function inChartOrder({ states }: AnyStateNode, value: StateValue): StateValue {
-  if (typeof value === 'string') return value;
-  const active = Object.values<AnyStateNode>(states).filter(({ key }) => key in value);
-  return Object.fromEntries(
-    active.map((node) => [node.key, inChartOrder(node, value[node.key] ?? {})]),
-  );
-}
 
 interface Step {
   readonly event: { readonly type: string };
@@ -67,18 +60,17 @@ function plainActor(seed: number) {
   };
   let actor = createActor(machine, { inspect }).start();
   /**
-   * XState runs parallel regions in the order in which they were last entered, and a loaded entity
-   * starts again from the order of the chart. So the actor is restored whenever its entity is.
+   * After some transitions to a history state, XState lacks the ancestors of an active state, and a
+   * restore adds them. So the actor is restored whenever its entity is.
    */
   const restore = () => {
-    const value = inChartOrder(machine.root, actor.getSnapshot().value);
-    const snapshot = Object.assign(actor.getPersistedSnapshot(), { value });
-    actor = createActor(machine, { inspect, snapshot }).start();
+    actor = createActor(machine, { inspect, snapshot: actor.getPersistedSnapshot() }).start();
   };
   const random = seededRandom(seed);
   /** Sends a random event, and returns it. */
   const move = () => {
     if (actor.getSnapshot().status !== 'active') return undefined;
+    sortRegions(actor.getSnapshot());
     const roll = Math.floor(random.float() * 1_000);
     const event = { type: EVENT_TYPES[roll % EVENT_TYPES.length] ?? '', roll };
     actor.send(event);

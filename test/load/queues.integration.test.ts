@@ -27,6 +27,6 @@ test('100 keys that have read their next items together call them in time slices
     range(1_700).map((at) => items.add(at % 17, { key: `k${Math.floor(at / 17)}` })),
   );
   await expect.poll(() => calls.all).toBe(100);
-  // That is a slice of 250 ms, the first slice of the waiting calls, and some reserve.
-  expect(calls.mostSincePoll).toBeLessThanOrEqual(40);
+  // A first slice of 250 ms, one of at most 500 ms, and a reserve. Without slices, it is 100.
+  expect(calls.mostSincePoll).toBeLessThanOrEqual(65);
 });

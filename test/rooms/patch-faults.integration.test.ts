@@ -86,7 +86,7 @@ test.each(SEEDS)(
     }
     const updates = restore.mock.calls.map(([update]) => update);
     const withPatches = updates.filter((update) => update[6]?.length);
-    expect(withPatches.length).toBeGreaterThan(Math.max(100, updates.length / 3));
+    expect(withPatches.length).toBeGreaterThan(Math.max(100, updates.length / 2));
     // Each new owner begins its stamps at a random number.
     const journals = new Set(withPatches.map((update) => Math.round(Number(update[5]) / 1e6)));
     expect(journals.size).toBeGreaterThanOrEqual(3);

@@ -35,9 +35,7 @@ const server = createServer(async (request, response) => {
   const count = Number(/^\/create\/(\d+)$/.exec(request.url)?.[1]);
   if (!count) return health(request, response);
   const ids = Array.from({ length: count }, (_, id) => id);
-  // Each trip to the store waits for a time slice, so a busy host needs more than the default.
-  const create = (id) => reports.create(`r-${id}`, { id }, { timeoutMs: 100_000 });
-  const outcomes = await Promise.allSettled(ids.map(create));
+  const outcomes = await Promise.allSettled(ids.map((id) => reports.create(`r-${id}`, { id })));
   response.end(`${outcomes.filter(({ status }) => status === 'fulfilled').length} created`);
 }).listen(0, '127.0.0.1');
 await once(server, 'listening');

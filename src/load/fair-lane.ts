@@ -28,7 +28,7 @@ export interface Origin {
 interface Entry<T> extends Origin {
   readonly task: T;
   readonly serial: number;
-  /** For a delay: how many of its two conditions do not hold yet. */
+  /** For a delay: counts down when no older entry is left for its machine, and for any machine. */
   unmet: number;
 }
 
@@ -79,7 +79,7 @@ export class FairLane<T> {
     else this.#behindAny.push(entry);
   }
 
-  /** Adds tasks that run before all of `push`. */
+  /** Adds a task that runs before all those that `push` has added. */
   pushFirst(task: T): void {
     this.length += 1;
     this.#first.push(task);

@@ -135,7 +135,7 @@ export class WorkLine {
     this.#messages.pushFirst(this.#task(LANE.messages, run));
   }
 
-  /** Also plans the slice in which the task runs. */
+  /** Creates a task, and plans a slice for it if none is planned. */
   #task(lane: Lane, run: () => void, bytes = 0): Task {
     const at = this.#clock.now();
     this.#uncheckedCount = 0;

@@ -10,7 +10,7 @@ export interface Waiting {
 
 export interface PendingAsk extends Waiting {
   readonly target: number;
-  /** That of the reply. */
+  /** Whether the reply may overtake the messages that wait for the thread. */
   readonly precedence?: Precedence;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;

@@ -11,6 +11,8 @@ const NODES = ['a', 'b', 'c'];
 const USERS = ['ann', 'bob', 'cem', 'dee'];
 
 const first = () => ({
+  // The edits may shrink everything else, and a context below 2,000 bytes is sent whole.
+  rules: 'x'.repeat(2_000),
   list: seats(),
   table: { ...seats(30) },
   hands: Object.fromEntries(USERS.map((user): [string, unknown] => [user, [user]])),

@@ -224,8 +224,19 @@ export class WorkLine {
     atEndOfPoll(this.#clock, () => this.#runSlice(pausedAt));
   }
 
+  /**
+   * The pause after a full slice. A statement to the store needs several iterations of the event
+   * loop, and would time out if each of them had to wait for a slice.
+   */
+  #rest(workedMs: number): void {
+    const pausedAt = this.#now;
+    const resume = () => this.#clock.afterPoll(() => this.#runSlice(pausedAt));
+    this.#clock.setTimeout(resume, LINE.restShare * workedMs);
+  }
+
   #runSlice(pausedAt: number): void {
-    this.#now = this.#clock.now();
+    const startedAt = this.#clock.now();
+    this.#now = startedAt;
     const lanes = this.#lanes.filter(({ length }) => length > 0);
     const lengthMs = this.#sliceMsAfter(this.#now - pausedAt);
     const endsAt = this.#now + lengthMs;
@@ -243,7 +254,8 @@ export class WorkLine {
     } finally {
       // A slice that was used up is followed by a pause, even if no work waits any more.
       const isSpent = lanes.length > 0 && this.#now >= this.#sliceEndsAt;
-      if (isSpent || this.#lanes.some(({ length }) => length > 0)) this.#pause(this.#now);
+      if (isSpent) this.#rest(Math.min(lengthMs, this.#now - startedAt));
+      else if (this.#lanes.some(({ length }) => length > 0)) this.#pause(this.#now);
       else this.#isSlicing = false;
       this.#workedAt = this.#now;
     }

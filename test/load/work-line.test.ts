@@ -5,11 +5,20 @@ import { WorkLine } from '../../src/load/work-line.ts';
 import { systemClock } from '../../src/system/clock.ts';
 
 function virtualLine() {
-  const state = { now: 0, planned: [] as (() => void)[] };
+  const state = { now: 0, planned: [] as (() => void)[], pauses: [] as (number | 'polls')[] };
   const line = new WorkLine({
     ...systemClock,
     now: () => state.now,
     endOfPoll: (run) => void state.planned.push(run),
+    setTimeout(run, delayMs) {
+      state.pauses.push(delayMs);
+      state.planned.push(run);
+      return null;
+    },
+    afterPoll(run) {
+      state.pauses.push('polls');
+      run();
+    },
   });
   let started = '';
   return {
@@ -112,4 +121,12 @@ test('at most seven slow messages exceed a slice, and only behind a quick one of
   other.state.now += 1_000;
   other.line.beginRecord();
   expect(other.line.admitsMessage()).toBe(false);
+});
+
+test('the pause after a full slice lasts a fiftieth of it, and then lets the event loop poll', () => {
+  const { offer, poll, state } = virtualLine();
+  offer(LANE.effects, '-', 250);
+  offer(LANE.effects, 'abcdefg', 50);
+  expect([poll(), poll()]).toEqual(['-abcde', 'fg']);
+  expect(state.pauses).toEqual([5, 'polls']);
 });

@@ -1,6 +1,7 @@
 /** Hides the secret values of an entity where an error that the console shows quotes them. */
 
 import { EntityError } from '../../errors/durable.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { Handle } from '../../operations/handles.ts';
 import { secretsOfActor, withoutQuotedIn, withQuotable } from '../../redaction/quoted-secrets.ts';
 import { withoutQuoted } from '../../redaction/redaction.ts';
@@ -34,8 +35,18 @@ export function notingSecrets<T>(
   return action.catch(async (error: unknown) => {
     const isOfMachine = error instanceof EntityError && ['threw', 'halted'].includes(error.reason);
     if (key === undefined || !isOfMachine) throw error;
-    throw withQuotable(error, await secretsOf(call, (await kindIn(call)).handle, key));
+    const { handle } = await kindIn(call);
+    if (error.reason === 'halted') error.cause = await redactedHaltOf(handle, key);
+    throw withQuotable(error, await secretsOf(call, handle, key));
   });
+}
+
+/** Only a list has the error without the secrets of an invocation's input. */
+async function redactedHaltOf(handle: Handle, key: string): Promise<unknown> {
+  const filter = { status: 'halted' as const, limit: 1, internal: { keys: [key] } };
+  const [item] = await handle.list(filter, PATIENTLY);
+  const { redactedHalted, halted } = fieldsOf(item);
+  return redactedHalted ?? halted;
 }
 
 /**

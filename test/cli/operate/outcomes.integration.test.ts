@@ -236,10 +236,19 @@ test("the cause of a halt hides a secret that only the invocation's input contai
   await (await logins.create('k')).ask({ type: 'login', password: 'hunter2-very-secret' });
   await expect.poll(() => logins.count({ status: 'halted' })).toBe(1);
   const body = { keys: ['k'] };
+  const { api } = consoleOf(cluster);
+  const place = { machine: 'entity:logins' };
+  const sent = { event: { type: 'login' }, once: 'a' };
   const outputs = [
+    await api('send', { ...place, key: 'k' }, { body: sent }),
+    await api(
+      'send-many',
+      { ...place, status: 'halted' },
+      { body: { ...sent, ...body, after: null } },
+    ),
     await cli('retry', 'logins', '--halted'),
     await cli('retry', 'logins/k'),
-    await consoleOf(cluster).api('fates', { machine: 'entity:logins' }, { body }),
+    await api('fates', place, { body }),
   ];
   for (const output of outputs) expect(JSON.stringify(output)).toMatch(/refused \[/);
   expect(JSON.stringify(outputs)).not.toContain('hunter2');

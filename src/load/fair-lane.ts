@@ -5,7 +5,8 @@
  * - The tasks of one sender keep their order.
  * - A delay and the messages for its machine keep their order. Otherwise a deadline could beat a
  *   punctual payment, or a late payment its deadline.
- * - A delay also waits for the earlier messages that may be for any machine.
+ * - A delay also waits for the earlier messages that may be for any machine. While it waits only
+ *   for those, it holds back no message, because one burst would otherwise stop all senders.
  * - A task without a sender or a subject waits for the earlier tasks of all senders.
  *
  * The oldest task never has to wait for another one, so some task can always run.
@@ -28,8 +29,10 @@ export interface Origin {
 interface Entry<T> extends Origin {
   readonly task: T;
   readonly serial: number;
-  /** For a delay: counts down when no older entry is left for its machine, and for any machine. */
-  unmet: number;
+  /** For a delay: whether an older entry is left for its machine. */
+  isBehindOwn?: boolean;
+  /** For a delay: whether an older entry is left that may be for any machine. */
+  isBehindAny?: boolean;
 }
 
 interface Sender<T> {
@@ -66,7 +69,7 @@ export class FairLane<T> {
   push(task: T, { sender, subject }: Origin = {}): void {
     this.length += 1;
     this.#serial += 1;
-    const entry: Entry<T> = { task, serial: this.#serial, sender, subject, unmet: 2 };
+    const entry: Entry<T> = { task, serial: this.#serial, sender, subject };
     if (sender || subject === undefined) this.#enter(sender ?? LAST, entry);
     if (subject === undefined) return;
     if (subject === ANY_MACHINE) return void this.#forAny.add(entry);
@@ -74,9 +77,10 @@ export class FairLane<T> {
     machine.entries.add(entry);
     if (sender) return;
     machine.delays.push(entry);
-    if (machine.entries.size === 1) this.#meet(entry);
-    if (this.#forAny.size === 0) this.#meet(entry);
-    else this.#behindAny.push(entry);
+    entry.isBehindOwn = machine.entries.size > 1;
+    entry.isBehindAny = this.#forAny.size > 0;
+    if (entry.isBehindAny) this.#behindAny.push(entry);
+    this.#enterIfReady(entry);
   }
 
   /** Adds a task that runs before all those that `push` has added. */
@@ -121,8 +125,12 @@ export class FairLane<T> {
 
   #mustWait({ sender, subject, serial }: Entry<T>): boolean {
     const isOlder = (other?: Entry<T>) => other !== undefined && other.serial < serial;
-    if (subject !== undefined) return isOlder(this.#machines.get(subject)?.delays.first);
-    return !sender && this.#senders.values().some(({ entries }) => isOlder(entries.first));
+    if (subject === undefined)
+      return !sender && this.#senders.values().some(({ entries }) => isOlder(entries.first));
+    const delay = this.#machines.get(subject)?.delays.first;
+    return (
+      delay !== undefined && isOlder(delay) && (!delay.isBehindAny || delay.isBehindOwn === true)
+    );
   }
 
   #take(sender: Sender<T>, entry: Entry<T>): T {
@@ -142,9 +150,10 @@ export class FairLane<T> {
     entries.delete(entry);
     if (delays.first === entry) delays.shift();
     if (entries.size === 0) return void this.#machines.delete(subject);
-    // Nothing overtakes the first delay, so it cannot have been the oldest entry before.
     const delay = delays.first;
-    if (delay && entries.values().next().value === delay) this.#meet(delay);
+    if (!delay?.isBehindOwn || entries.values().next().value !== delay) return;
+    delay.isBehindOwn = false;
+    this.#enterIfReady(delay);
   }
 
   #leaveAny(entry: Entry<T>): void {
@@ -154,14 +163,14 @@ export class FairLane<T> {
     for (let delay = waiting.first; delay && delay.serial < oldest; delay = waiting.first) {
       waiting.shift();
       this.needsPause = true;
-      this.#meet(delay);
+      delay.isBehindAny = false;
+      this.#enterIfReady(delay);
     }
   }
 
   /** A delay joins the turns only when it can run, because it would otherwise block older ones. */
-  #meet(delay: Entry<T>): void {
-    delay.unmet -= 1;
-    if (delay.unmet === 0) this.#enter(DELAYS, delay);
+  #enterIfReady(delay: Entry<T>): void {
+    if (!delay.isBehindOwn && !delay.isBehindAny) this.#enter(DELAYS, delay);
   }
 }
 

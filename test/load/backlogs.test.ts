@@ -262,6 +262,21 @@ describe('messages keep their place:', () => {
     },
   );
 
+  test('a delay that waits behind 20 s of topic messages holds back no ask of another node', async () => {
+    const { actor, cluster, sim, work } = await blockingCluster({ nodes: 3 });
+    const on = { ping: { actions: reply(() => 'done') } };
+    const tick = { after: { 1000: { target: 'tick', reenter: true } } };
+    await actor(createMachine({ on, initial: 'tick', states: { tick } }), 'clock');
+    cluster('n2')
+      .topic('news')
+      .messages$.subscribe((id) => work('n2', id));
+    await sim.advance(500);
+    for (const id of range(400)) cluster('n1').topic('news').publish(id);
+    await sim.advance(2_000);
+    const clock = cluster('n3').actors.whereis('clock') as Receiver;
+    expect(await sim.settle(outcomeOf(clock.ask({ type: 'ping' })))).toBe('done');
+  });
+
   test('a call of a service runs after the messages that were sent before it', async () => {
     const { actor, cluster, sim, runs } = await blockingCluster();
     await sim.settle(cluster('n2').actors.serve('counts', { get: () => runs.length }));

@@ -6,9 +6,14 @@ const SENDERS = [undefined, 'a', 'b', 'c'];
 const SUBJECTS: (Subject | undefined)[] = [undefined, 1, 2, 'key', ANY_MACHINE];
 
 /** Whether the rules of the lane forbid that `task` runs before the older one. */
-function mustFollow(task: Origin, older: Origin): boolean {
+function mustFollow(task: Origin, older: Origin, waiting: Origin[]): boolean {
   if (task.sender && older.sender) return task.sender === older.sender;
   if (task.subject === undefined) return !task.sender && older.sender !== undefined;
+  if (task.sender && task.subject === older.subject) {
+    const first = waiting.findIndex(({ subject }) => subject === task.subject);
+    const isBehindAny = waiting.slice(0, first).some(({ subject }) => subject === ANY_MACHINE);
+    return waiting[first]?.sender !== undefined || !isBehindAny;
+  }
   return task.subject === older.subject || (!task.sender && older.subject === ANY_MACHINE);
 }
 
@@ -22,7 +27,7 @@ test('in 1,000 random lanes, each task runs once, and none overtakes one that it
     const runNext = () => {
       const task = lane.shift() as Origin;
       const at = waiting.indexOf(task);
-      if (at < 0 || waiting.slice(0, at).some((older) => mustFollow(task, older)))
+      if (at < 0 || waiting.slice(0, at).some((older) => mustFollow(task, older, waiting)))
         faults.push(round);
       waiting.splice(at, 1);
       lane.charge(below(40));

@@ -58,6 +58,8 @@ export class Call implements Worker, HandlerContext {
   work: Work | null = null;
   /** True once the handler has returned, or its promise has settled. */
   isFinished = false;
+  /** Whether the call has been queued for a slot, or behind its serial key. */
+  hasWaited = false;
   readonly #envelope: Envelope;
   readonly #frame: RequestFrame;
   readonly #handler: ServerHandler;
@@ -167,6 +169,7 @@ export class Call implements Worker, HandlerContext {
    * has a slot again.
    */
   parkUntilTurn<T>(enqueue: (reacquire: () => Promise<void>) => Promise<T>): Promise<T> {
+    this.hasWaited = true;
     if (this.isFinished || this.#isParked || this.#openRequests > 0 || !this.#isInSyncPart) {
       return this.#lendUntilTurn(enqueue);
     }
@@ -226,6 +229,7 @@ export class Call implements Worker, HandlerContext {
 
   start(hasWaited: boolean): void {
     this.#hasStarted = true;
+    this.hasWaited = hasWaited;
     if (this.subscription) this.subscription.running += 1;
     // Reading the clock costs as much as the remaining steps here, and most calls start on arrival.
     const now = hasWaited ? this.#host.clock.now() : this.#receivedAt;

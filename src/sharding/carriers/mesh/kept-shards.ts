@@ -16,7 +16,7 @@ interface KeepingHost {
 
 export class KeptShards {
   readonly #host: KeepingHost;
-  #kept: ReadonlySet<number> = new Set();
+  #kept = new Set<number>();
   /** The present wait for the backlog. */
   #wait: { isOver: boolean } | null = null;
 
@@ -45,6 +45,11 @@ export class KeptShards {
     }
     if (this.#wait === null) this.#awaitBacklog();
     return [...owned, ...this.#kept].sort((a, b) => a - b);
+  }
+
+  /** Forgets a shard that the node has given up regardless, as when its `Node` stops. */
+  released(shard: number): void {
+    if (this.#kept.delete(shard) && this.#kept.size === 0) this.#wait = null;
   }
 
   #awaitBacklog(): void {

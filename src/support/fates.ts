@@ -77,7 +77,7 @@ export function fateSentence(fate: Fate): string {
     failedAgain: 'It has failed again.',
     failed: 'It has ended as failed.',
     cancelled: 'It has been cancelled.',
-    inBackoff: 'Its step has failed again, and waits for another attempt.',
+    inBackoff: 'Its step has failed again, and waits for its next attempt.',
     running: 'Its work is still running, so the outcome is not known yet.',
     waiting: 'It is waiting, as for a permit or another entity, so the outcome is not known yet.',
     deleted: 'It has been deleted since, by an operator or because it has finished.',

@@ -67,7 +67,7 @@ function rateOf(heading: string, row: string, column: number): number {
 test('each headline figure of the README is a ratio of two rates in docs/internals/performance.md', () => {
   const [topics, workflows, queues] = ['Topics', 'Whole workflows', 'Job queues'] as const;
   const ratios = [
-    Math.round(rateOf('Messages', 'chartmesh', 1) / rateOf('Messages', 'moleculer', 1)),
+    rateOf('Messages', 'chartmesh', 1) / rateOf('Messages', 'moleculer', 1),
     rateOf(topics, '3 processes, small', 1) / rateOf(topics, '3 processes, small', 3),
     rateOf(workflows, 'chartmesh', 2) / rateOf(workflows, 'Restate', 2),
     rateOf('Queues', 'a queue with 200 keys', 1) / rateOf('Queues', 'BullMQ on Redis', 1),

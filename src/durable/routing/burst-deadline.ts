@@ -9,6 +9,8 @@ import type { Clock } from '../../ports.ts';
 /** A deadline in `clock.now()` time. It may move to a later time, but never to an earlier one. */
 export interface Deadline {
   readonly until: number;
+  /** Called when a creation is sent to the next owner of its shard. */
+  moved?(now: number): void;
 }
 
 /** A queue of calls, with the time at which it last completed one. */
@@ -55,6 +57,7 @@ export class BurstDeadline implements Deadline {
   readonly calledAt: number;
   #until: number;
   #queue: Progress | null = null;
+  #hasMoved = false;
 
   /** @throws InvalidArgumentError */
   constructor(tick: Tick, now: number, timeoutMs: number | undefined) {
@@ -88,5 +91,15 @@ export class BurstDeadline implements Deadline {
   follow(queue: Progress | null): void {
     if (this.#queue !== null) this.#until = this.until;
     this.#queue = queue;
+  }
+
+  /**
+   * Restarts the default timeout, because the backlog of the former owner may have used it up. That
+   * happens only once, so that the call ends while a deleted entity still recognizes its repeats.
+   */
+  moved(now: number): void {
+    if (this.timeoutMs !== null || this.#hasMoved) return;
+    this.#hasMoved = true;
+    this.#until = Math.max(this.#until, now + DURABLE.askMs);
   }
 }

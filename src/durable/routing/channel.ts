@@ -270,10 +270,14 @@ export class Channel {
     const { kind, key, shard, number } = this.#end;
     const { exchange } = pending;
     const departure = pending.departures + 1;
+    const epoch = mesh.routes.epochOf(kind, shard);
+    const formerEpoch = pending.target?.epoch ?? 0;
+    const hasMoved = formerEpoch > 0 && formerEpoch < epoch;
+    if (hasMoved && exchange.request.type === 'ask') exchange.deadline?.moved?.(clock.now());
     const frame = {
       kind,
       key,
-      epoch: mesh.routes.epochOf(kind, shard),
+      epoch,
       sequence: { channel: number, series: this.#series, index: this.#index },
       request: exchange.request,
       // Round to an integer, for speed. A single fraction would make V8 store this field as a
@@ -311,7 +315,7 @@ export class Channel {
       return true;
     }
     if (isQuarantined) this.#host.quarantined = pending;
-    pending.target = { node, uid, epoch: this.#owner() === node ? frame.epoch : 0 };
+    pending.target = { node, uid, epoch: this.#owner() === node ? epoch : 0 };
     pending.departures = departure;
     pending.isUnderWay = true;
     this.#underWay += 1;

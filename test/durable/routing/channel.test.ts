@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { BurstDeadline } from '../../../src/durable/routing/burst-deadline.ts';
 import { Channel } from '../../../src/durable/routing/channel.ts';
 import type { Listener } from '../../../src/durable/routing/entity-mesh.ts';
-import type { EntityAnswer } from '../../../src/durable/routing/frames.ts';
+import type { EntityAnswer, RequestFrame } from '../../../src/durable/routing/frames.ts';
 import { Routes } from '../../../src/durable/routing/routes.ts';
 import { systemRandom } from '../../../src/system/random.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
@@ -106,4 +107,27 @@ test("`delivered: 'no'` is passed on unchanged if the request was sent to only o
   const failure = { type: 'failed', reason: 'halted', delivered: 'no', error: 'why' } as const;
   sent[0]?.done(failure);
   expect(answers).toEqual([[failure, false]]);
+});
+
+test.each([
+  ['restarts its default timeout once', 'ask', undefined, [10_000, 10_000, 3_000]],
+  ['keeps an explicit timeout', 'ask', 20_000, [20_000, 13_000, 6_000]],
+  ['keeps its timeout unless it is a creation', 'query', undefined, [10_000, 3_000, 1]],
+])('a call whose shard moves every 7 s %s', (_, type, timeoutMs, expected) => {
+  const clock = new TestClock();
+  let epoch = 1;
+  const routes = Object.assign(new Routes(), { ownerOf: () => `n${epoch}`, epochOf: () => epoch });
+  const timeouts: number[] = [];
+  const ask = (_node: string, frame: RequestFrame) => timeouts.push(frame.timeoutMs) > 0;
+  const channel = new Channel(
+    { clock, random: systemRandom, quarantined: null, mesh: { routes, ask } },
+    { kind: 'orders', key: 'o-17', shard: 7, number: 1 },
+  );
+  const deadline = new BurstDeadline({ endedAt: 0 }, 0, timeoutMs);
+  channel.ask({ request: { type, mode: 'create' }, until: deadline.until, deadline } as never);
+  for (epoch of [2, 3]) {
+    clock.advance(7_000);
+    channel.routed();
+  }
+  expect(timeouts).toEqual(expected);
 });

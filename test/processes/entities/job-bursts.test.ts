@@ -10,7 +10,7 @@ import { Program } from '../../support/program.ts';
 const WORKER = fileURLToPath(new URL('../../support/node-jobs.mjs', import.meta.url));
 const JOBS = 500;
 
-/** The workers wait for each other, so that no shard has to move during the burst. */
+/** On a busy host, shards still move to the second worker when the burst begins. */
 async function startWorker(folder: string, port: number, seed: number) {
   const program = new Program([WORKER, folder, String(port), `127.0.0.1:${seed}`]);
   onTestFinished(async () => {

@@ -5,8 +5,7 @@ import { describePostgres } from '../../support/postgres-server.ts';
 // `test/processes/entities` has the campaigns that do not check speed.
 describePostgres('entities of real processes, on PostgreSQL', () => {
   test('five nodes restart in turn under load: no ask fails', async () => {
-    // The asks do not wait for replies, and the campaign's default rate overloads two slow cores.
-    await expectGoals('entities/rolling.mjs', ['--rounds', '1', '--rate', '100'], 110_000);
+    await expectGoals('entities/rolling.mjs', ['--rounds', '1'], 110_000);
   });
 
   test('a locked table does not exhaust connections, and no event is lost', async () => {

@@ -140,7 +140,9 @@ class Deploys {
   async #pause(): Promise<void> {
     const sim = this.#sim;
     const name = this.#pick(NAMES.filter((each) => sim.node(each).status !== 'stopped'));
-    const pauseMs = drawPauseMs(this.#random);
+    // A node that starts while no seed finishes a handshake forms a cluster of its own.
+    const isLastSeed = name === STEADY && !this.#up.has('first');
+    const pauseMs = Math.min(drawPauseMs(this.#random), isLastSeed ? 2_500 : Infinity);
     this.#note(`pause ${name} for ${pauseMs} ms`);
     for (const other of NAMES) this.#brokenUntil.set(`${[name, other].sort()}`, Infinity);
     sim.freeze(name);

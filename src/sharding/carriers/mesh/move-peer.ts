@@ -160,6 +160,11 @@ export class MovePeer implements Target {
     return Math.max(this.#metAt, this.#releasedAt.get(shard) ?? -Infinity);
   }
 
+  /** Records that a third node has just passed it the shard, which it may never have announced. */
+  wasGiven(shard: number): void {
+    this.#releasedAt.set(shard, this.#host.clock.now());
+  }
+
   sendClaim(shard: number, claim: number): void {
     this.send({ type: 'claim', shard, claim, ledger: this.#ledger.id });
   }

@@ -52,7 +52,7 @@ const MUTE_MS = 50;
 
 /** Appends this phase to the plan. It has its own `random`, so the earlier phases stay the same. */
 export function withComposition(plan, random, parts) {
-  const from = plan.endsAt;
+  const { endsAt: from, nodes } = plan;
   // A part may need time before the faults, and more time after them.
   const leadMs = Math.max(...parts.map((part) => PARTS[part].leadMs ?? 0));
   const actMs = Math.max(...parts.map((part) => PARTS[part].actMs ?? ACT_MS));
@@ -81,11 +81,11 @@ export function withComposition(plan, random, parts) {
     group
       .filter((part) => parts.includes(part))
       .flatMap((part) =>
-        PARTS[part].plan({ pick, createdAt, anyTime, atFaults }).map((call, number) => ({
+        PARTS[part].plan({ pick, nodes, createdAt, anyTime, atFaults }).map((call, number) => ({
+          node: pick(nodes),
           ...call,
           part,
           id: `${call.key}-${number}`,
-          node: pick(plan.nodes),
         })),
       );
   const calls = callsOf(FIRST_PARTS);

@@ -14,23 +14,24 @@ const GRACE_MS = 25_000;
 const UNREST_MS = 60_000;
 const ACT_MS = 135_000;
 
-function plan({ pick, createdAt, anyTime, atFaults }) {
+function plan({ pick, nodes, createdAt, anyTime, atFaults }) {
   // The keys differ between seeds, so that other jobs share a shard.
   const salt = Math.floor(anyTime());
   const jobs = (role, length, draw) =>
     Array.from({ length }, (_, n) => ({ role, key: `${role}${salt}-${n}`, ...draw(n) }));
   const at = createdAt + UNREST_MS;
+  // This long job keeps a node writing the limit's row, because a dead node's grace period passes
+  // only while another node does that.
+  const long = {
+    role: 'disturbed',
+    kind: 'syncs',
+    key: 'long',
+    at: createdAt + 22_000,
+    input: { ms: 30_000 },
+  };
   return [
     ...jobs('disturbed', 48, () => ({ kind: 'syncs', at: pick(atFaults()) - 1_000 })),
-    // This long job keeps a node writing the limit's row, because a dead node's grace period passes
-    // only while another node does that.
-    {
-      role: 'disturbed',
-      kind: 'syncs',
-      key: 'long',
-      at: createdAt + 22_000,
-      input: { ms: 30_000 },
-    },
+    long,
     ...jobs('sync', 120, () => ({ kind: 'syncs', at })),
     ...jobs('import', 10, () => ({ kind: 'videos', at, input: { tenant: 'big', ms: 6_000 } })),
     ...jobs('clip', 24, (n) => ({
@@ -38,6 +39,8 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
       at: at + 2_000 + 1_500 * n,
       input: { tenant: `small${n}`, ms: 100 },
     })),
+    // The node that was drawn to create the long job may be dead.
+    ...nodes.map((node) => ({ ...long, node, at: long.at + 1_000 })),
   ];
 }
 

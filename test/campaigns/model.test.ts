@@ -12,5 +12,10 @@ test.for([500_004, 103_000_010])(
   (seed) => expectGoals('model/run.mjs', ['--seeds', `${seed}`, '--shares-only']),
 );
 
+test.for([84, 300_000_040])(
+  'with seed %i, the permits of a dead node are free before the backlog begins',
+  (seed) => expectGoals('model/run.mjs', ['--seeds', `${seed}`, '--shares-only']),
+);
+
 test('a burst of posts may outlast the default timeout while a slow store completes them in turn', () =>
   expectGoals('model/run.mjs', ['--seeds', '200000033']));

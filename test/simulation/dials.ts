@@ -150,6 +150,9 @@ export class Dials {
     word.dialledAtMs = null;
     const { index } = watch.member;
     if (troubles.touched(node(index), dialledAtMs - CONNECT_MS, now)) return false;
+    // A node does not dial the address that it advertises itself, even if a peer has taken it over.
+    const addressOf = (id: string) => id.slice(id.indexOf('@'));
+    if (addressOf(word.id) === addressOf(watch.cluster.getLocalNodeId())) return false;
     const hung = troubles.within(pair(index, word.index), 'hung', dialledAtMs - CONNECT_MS, now);
     if (hung.count > 0) return false;
     return watch.cluster.getNodes().find(({ id }) => id === word.id)?.status === 'disconnected';

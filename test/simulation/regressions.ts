@@ -46,4 +46,6 @@ export const REGRESSIONS: readonly Regression[] = [
   { seed: 1021, what: 'of two renewals the first was heard last, and taken for the later one' },
   { seed: 1505, what: 'the rule E6 did not let an isolated node end its own old lease' },
   { seed: 431, what: 'the rule D4 expected an answer of a witness that was too far away' },
+  { seed: 300000015, what: 'the audit of entities outlasted its time on slow links, and hung' },
+  { seed: 300000941, what: 'a rule demanded that a node dial the address that it advertises' },
 ];

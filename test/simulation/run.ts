@@ -172,9 +172,15 @@ async function findEntities(world: CheckedCluster): Promise<void> {
   await world.advanceTo(world.now() + REACHED_MS);
   const silent = entities.silence();
   if (silent !== null) throw new Broken('E7', `no answer of ${silent}`);
-  const audited = entities.audit();
-  await world.advanceTo(world.now() + REACHED_MS);
+  let isAudited = false;
+  const audited = entities.audit().finally(() => {
+    isAudited = true;
+  });
+  // The audit reads one entity after another, which takes long on slow links.
+  for (let left = entities.keys.length; left > 0 && !isAudited; left -= 1)
+    await world.advanceTo(world.now() + REACHED_MS);
   assertUnbroken(world);
+  if (!isAudited) throw new Broken('E7', 'the read of a state has not ended');
   await audited;
 }
 

@@ -48,4 +48,5 @@ export const REGRESSIONS: readonly Regression[] = [
   { seed: 431, what: 'the rule D4 expected an answer of a witness that was too far away' },
   { seed: 300000015, what: 'the audit of entities outlasted its time on slow links, and hung' },
   { seed: 300000941, what: 'a rule demanded that a node dial the address that it advertises' },
+  { seed: 300000026, what: 'gossip about a run that had crashed was reported as a name conflict' },
 ];

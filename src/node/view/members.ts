@@ -315,6 +315,9 @@ export class Members extends Part<Parts> {
     const { uid, incarnation } = entry;
     const known = this.view.get(entry.id);
     if (known && incarnation < known.incarnation) return;
+    // A run that has ended does not compete for the id. It can have the incarnation of the
+    // connected run, if both have raised theirs above the same number.
+    if (uid !== session.peerUid && entry.state !== 'alive') return;
     if (uid !== session.peerUid || entry.state !== 'alive') {
       session.send({ type: 'accused', uid, incarnation });
     } else if (this.view.merge(entry)) this.parts.changed();

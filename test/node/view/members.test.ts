@@ -145,6 +145,17 @@ describe('gossip about a connected node', () => {
     expect(all.view.get(B)?.uid).toBe(uid('b'));
   });
 
+  it.each(['down', 'left'] as const)(
+    'that says %s of another run is not forwarded, since that is no name conflict',
+    (state) => {
+      const { all, told, hear, connect } = members();
+      connect(B);
+      hear(claim(B, { state, uid: uid('c'), incarnation: 100 }));
+      expect(told).toEqual([]);
+      expect(all.view.get(B)).toMatchObject({ state: 'alive', uid: uid('b'), incarnation: 100 });
+    },
+  );
+
   it('that says it is alive raises its incarnation in the view, without any notification', () => {
     const { all, told, hear, connect } = members();
     connect(B);

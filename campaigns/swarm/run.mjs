@@ -1,8 +1,9 @@
 // Plays random applications in simulated clusters, and judges them by the promises of the manual.
 // campaigns/README.md explains the options. Read plan/features.mjs first, and then play.mjs.
 //
-//   npm run campaign -- swarm [--seeds 1..1000] [--workers 1] [--package FOLDER] [--record]
+//   npm run campaign -- swarm [--seeds 1..1000] [--workers N] [--package FOLDER] [--record]
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { exactly, unjudged } from '../../harness/goals.mjs';
@@ -33,7 +34,7 @@ const REMOVABLE = [...FEATURES, ...FAULTS].filter(
 
 const options = readOptions({
   seeds: range(undefined),
-  workers: whole(1, { max: 64 }),
+  workers: whole(Math.min(availableParallelism(), 64), { max: 64 }),
   package: text(undefined, 'the folder of a built chartmesh', (folder) =>
     existsSync(join(folder, 'dist/durable/index.js')),
   ),

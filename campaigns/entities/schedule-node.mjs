@@ -18,6 +18,7 @@ function kindWith({ url, pattern, hasAudit }) {
   return defineKind({
     name: 'reports',
     machine,
+    minorVersion: hasAudit ? 1 : 0,
     schedule: cron(pattern, 'UTC'),
     forgetAfterMs: 1_000,
   });

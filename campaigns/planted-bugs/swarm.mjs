@@ -75,6 +75,11 @@ export const SWARM_MUTANTS = [
     edits: [edit('src/actors/topics/publisher.ts', 'this.sendCount(association);', ';')],
   },
   {
+    name: 'a subscriber gets a gap in place of each message',
+    rule: 'a message is lost without a fault',
+    edits: [edit('src/actors/topics/subscribers.ts', 'messages.notify(message)', 'this.gap(from)')],
+  },
+  {
     name: 'only the first change of metadata is sent',
     rule: 'metadata is stale',
     edits: [edit(ABOUT, 'this.#isPlanned = false;', '')],

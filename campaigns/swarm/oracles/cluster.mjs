@@ -20,7 +20,7 @@ export function judgeTopics(world) {
       if (!isAlive(subscriber) || messages.includes(number)) continue;
       const metAt = Math.max(node.startedAt, subscriber.startedAt) + JOIN_MS;
       const detail = `${number} of ${node.name} at ${name}`;
-      if (at > metAt && !isHarsh(world, at, at + SPREAD_MS))
+      if (at > metAt && !isHarsh(world, at, at + SPREAD_MS + world.latencyMs))
         world.find('a message is lost without a fault', detail);
       // No gap can report a process that has ended before it reached the subscriber.
       const hasMet = isAlive(node) || (node.leftAt > metAt && !isHarsh(world, metAt, metAt));

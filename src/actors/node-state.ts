@@ -38,6 +38,8 @@ export interface LifecycleState {
    * in that time. A stop during the wait leaves it true.
    */
   readonly isGathering: boolean;
+  /** Whether the last start has not reached the status `running`. */
+  readonly isJoining: boolean;
   /** Resolves when the last call of `start` has settled. */
   whenStarted(): Promise<void>;
   /** The charts of the seeds that have not answered. */

@@ -1,10 +1,11 @@
-/** Entities do not wait for the seeds, so a node that is still starting can run steps. */
+/** A stop closes a starting node at once, so such a node must not run steps. */
 import { expect, test } from 'vitest';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
-test('a node that is stopped while it waits for a paused seed lets its running step finish', async () => {
+/** The worker creates a payment while it waits for its seed, which is paused. */
+async function joining() {
   const calls: string[] = [];
   const sim = createSimulation({
     seed: 1,
@@ -12,7 +13,7 @@ test('a node that is stopped while it waits for a paused seed lets its running s
   });
   const charge = async () => {
     calls.push(sim.node('worker').status);
-    await new Promise<void>((resolve) => sim.node('worker').clock.setTimeout(resolve, 2_000));
+    await new Promise<void>((resolve) => sim.clock.setTimeout(resolve, 2_000));
     return 'charged';
   };
   const machine = sequence().step('charge', charge, { atMostOnce: true }).done();
@@ -22,13 +23,20 @@ test('a node that is stopped while it waits for a paused seed lets its running s
   sim.freeze('seed');
   sim.start('worker');
   const { cluster } = sim.node('worker');
-  await sim.settle(entities(cluster, payments).create('p1'));
-  await sim.advance(100);
-  await sim.settle(cluster.stop());
-
-  sim.thaw('seed');
-  const successor = entities(sim.node('seed').cluster, payments);
+  const created = entities(cluster, payments).create('p1');
   await sim.advance(1_000);
-  expect(calls).toEqual(['starting']);
-  expect((await sim.settle(successor.get('p1').snapshot()))?.status).toBe('done');
+  return { sim, cluster, calls, created };
+}
+
+test('a node that is stopped while it waits for a seed has begun no step', async () => {
+  const { sim, cluster, calls, created } = await joining();
+  const [creation] = await sim.settle(Promise.allSettled([created, cluster.stop()]));
+  expect([creation.status, calls]).toEqual(['rejected', []]);
+});
+
+test('a job that is created while the node waits for a seed runs once the node does', async () => {
+  const { sim, calls, created } = await joining();
+  await sim.settle(created);
+  await sim.advance(5_000);
+  expect(calls).toEqual(['running']);
 });

@@ -120,9 +120,11 @@ export class EntityRef<
    * `post`. It throws only for an unknown option.
    *
    * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits up to a
-   * second for them to be stored. An event that is refused, or not stored within 10 s, is logged
-   * and emitted on the sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout,
-   * the dead letter's `error.delivered` says whether the event may have run.
+   * second for them to be stored, unless the node is still starting.
+   *
+   * An event that is refused, or not stored within 10 s, is logged and emitted on the sender's
+   * `Cluster.actors.deadLetters$`, but is not stored. After a timeout, the dead letter's
+   * `error.delivered` says whether the event may have run.
    *
    * Other functions named `send` behave differently: the one in `chartmesh/client` retries its
    * event, and the command `send` waits until the entity has run the event.

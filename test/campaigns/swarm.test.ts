@@ -15,7 +15,7 @@ test.each([
   ['slow-restart', 'restarted workers need over a second to serve rooms on slow links'],
   ['slow-metadata', 'a change of metadata travels for up to 300 ms'],
   ['stop-while-joining', 'a worker with running steps is stopped before it has joined'],
-  ['reset-slow-link', 'a reset loses a message that has travelled for 200 ms'],
+  ['reset-slow-link', 'a reset loses a message under way, and a worker pauses as it reconnects'],
 ])('the plan %s breaks no rule, although %s', async (name) => {
   const args = ['--plan', `${FOLDER}plans/${name}.json`];
   const program = new Program(['--expose-gc', `${FOLDER}run.mjs`, ...args]);

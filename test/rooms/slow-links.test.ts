@@ -20,6 +20,18 @@ test('a reset of all links of a node forks no room, although the next handshake 
   expect([await addToRooms('a'), losses]).toEqual([[2], []]);
 });
 
+test.for([125, 175, 225, 275])(
+  'no room forks if a node pauses for 2.5 s, %i ms after a reset of all its links',
+  async (ms) => {
+    const { sim, addToRooms, losses } = await countingCluster({ hasRooms, latencyMs: 50 });
+    sim.resetLinks('c', ['a', 'b']);
+    await sim.advance(ms);
+    sim.freeze('c');
+    sim.clock.setTimeout(() => sim.thaw('c'), 2_500);
+    expect([await addToRooms('a'), losses]).toEqual([[2], []]);
+  },
+);
+
 test('the only seed forks no room when it restarts two minutes after a crash', async () => {
   const { sim, kill, addToRooms, starts } = await countingCluster({ hasRooms });
   await sim.advance(16_000);

@@ -32,6 +32,16 @@ test.for([125, 175, 225, 275])(
   },
 );
 
+test('the rooms of a node that never completes its dial start again within 6 s', async () => {
+  const { sim, addToRooms } = await countingCluster({ hasRooms, latencyMs: 50 });
+  const since = sim.clock.now();
+  sim.resetLinks('c', ['a', 'b']);
+  await sim.advance(225);
+  sim.freeze('c');
+  expect(await addToRooms('a')).toEqual([1, 2]);
+  expect(sim.clock.now() - since).toBeLessThan(6_000);
+});
+
 test('the only seed forks no room when it restarts two minutes after a crash', async () => {
   const { sim, kill, addToRooms, starts } = await countingCluster({ hasRooms });
   await sim.advance(16_000);

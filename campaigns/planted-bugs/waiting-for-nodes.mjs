@@ -18,7 +18,7 @@ export const GATHERING_MUTANTS = [
   ),
   bug(
     'a waiting node takes entities',
-    edit('src/durable/serving/cluster-entities.ts', 'return isGathering || ', 'return '),
+    edit('src/durable/serving/cluster-entities.ts', 'return isJoining || ', 'return '),
   ),
   bug('a waiting node takes shards', edit(MESH, 'if (this.#actors.isGathering) {', 'if (false) {')),
   bug(
